@@ -37,8 +37,15 @@ export const RetiredNode = z.strictObject({
 /** See the schema of the same name. */
 export type RetiredNode = z.infer<typeof RetiredNode>;
 
+/** Records when the user last resumed an operation that had cordoned a node. Each new value allows two more drains. */
+export const RESUMED_ANNOTATION = 'ichor.maesh.dev/resumed-at';
+
+/** The limit of `spec.drainTimeoutSeconds`: one day. */
+export const LONGEST_DRAIN_TIMEOUT_SECONDS = 86_400;
+
 /** Spec fields about the nodes themselves. All can be changed while the operation runs. */
 export const NODE_SPEC_FIELDS = {
+  drainTimeoutSeconds: z.int().min(1).max(LONGEST_DRAIN_TIMEOUT_SECONDS).optional(),
   reboots: z.enum(['Always', 'Needed']).optional(),
   rebootMode: z.enum(['Default', 'PowerCycle']).optional(),
   ignoreStorage: z.array(z.string().min(1).max(400)).max(500).optional(),
@@ -60,6 +67,19 @@ export const REBOOT_STATUS_FIELDS = {
   takenDown: z.array(z.strictObject({ owner: z.string(), at: Timestamp })).optional(),
   drainProgressAt: Timestamp.optional(),
   drainBatch: z.int().positive().optional(),
+  drainPodsLeft: z.int().nonnegative().optional(),
+  tiedWorkloads: z.array(z.string()).optional(),
+  downForReboot: z.array(z.string()).optional(),
+  drainAttempts: z
+    .array(
+      z.strictObject({
+        machine: z.string(),
+        count: z.int().positive(),
+        generation: z.int(),
+        resumedAt: z.string().optional(),
+      }),
+    )
+    .optional(),
   drainStall: z
     .strictObject({
       machine: z.string(),
@@ -85,6 +105,8 @@ export const REBOOT_STATUS_FIELDS = {
 
 /** CRD descriptions of the fields about nodes. */
 export const NODE_DESCRIPTIONS = {
+  'spec.drainTimeoutSeconds':
+    'How long a drain may go without progress before Ichor uncordons the node. Default: 300. A pod that is stopping gets its grace period, for up to an hour or this time, whichever is longer.',
   'spec.reboots':
     '`Always` (the default) reboots control planes for a new etcd CA. `Needed` spares one on which Talos, from 1.15, is verified to have restarted etcd itself. It is untested on a real Talos 1.15.',
   'spec.rebootMode':
@@ -104,10 +126,14 @@ export const NODE_DESCRIPTIONS = {
   'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
   'status.caRotation.takenDown': 'The workloads that the current drain has moved, and waits for.',
   'status.caRotation.drainProgressAt':
-    'When the drain last evicted a pod, or saw one return. Its deadline counts from then.',
+    'When a pod last left the drained node, or a moved workload came back. The timeout counts from then.',
   'status.caRotation.drainBatch': 'How many single replicas the next batch of a drain moves.',
-  'status.caRotation.drainStall':
-    'The latest drain that Ichor stopped. It is tried again when its causes or the generation have changed.',
+  'status.caRotation.drainPodsLeft': 'How many pods were on the drained node at its last progress or eviction.',
+  'status.caRotation.tiedWorkloads': 'The workloads whose only pod found no other node. Later drains evict them last.',
+  'status.caRotation.downForReboot': 'The workloads whose evicted pods wait for the cordoned node.',
+  'status.caRotation.drainAttempts':
+    'How often each node was cordoned for its next reboot. After the second time, only a resume or a change to the spec allows another.',
+  'status.caRotation.drainStall': 'The latest drain that ended without a reboot, and why.',
   'status.caRotation.readyBefore':
     'How ready the workloads of the latest rebooted node were before its reboot. The next reboot waits for that.',
   'status.caRotation.etcdRebootEndedAt': 'When the latest rebooted control plane was healthy again.',

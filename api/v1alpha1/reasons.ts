@@ -55,7 +55,7 @@ export const REASONS = {
   NodeNotReady:
     'A Node is not Ready. Check it with kubectl describe node. If it is Ready there, compare its clock with the clock of this host.',
   ControlPlaneCordoned:
-    'Someone else cordoned a control plane, so Ichor will not reboot another one. Uncordon it when that maintenance is done.',
+    'Someone else cordoned a control plane, so Ichor will not reboot another one, or evict pods that only this node can run. Uncordon it when that maintenance is done.',
   UpgradeInProgress:
     'Another controller is upgrading the cluster, and Ichor changes no node until it has finished. If that upgrade is stuck, suspend the controller and delete the Job that the message names. Resume the controller after the operation.',
   ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
@@ -72,7 +72,7 @@ export const REASONS = {
   RollingControlPlanes: 'Control planes are rebooted one at a time, with a health check before each.',
   CordoningControlPlane: 'A control plane is being prepared for its reboot.',
   DrainingControlPlane:
-    'A node is being drained, or its reboot waits for a workload. The message names the workload or the PodDisruptionBudget.',
+    'A node is being drained, or its reboot waits for a workload. The message names the workload and what holds it. After two drains without a reboot, run ichor operation resume.',
   EvacuatingStorage:
     'The evacuation hook is moving storage off a control plane before its reboot. If this persists, check your storage system.',
   ReadmittingStorage:

@@ -8,7 +8,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'Workloads and clients':
     'restart-workloads restart-policy skip-workload root-ca-bundle token-overlap old-tokens wait-for-clients waive-client',
   'Nodes and reboots':
-    'exclude-node worker-batch-size drain reboots reboot-mode ignore-storage evacuation-hook accept-mesh-interruption',
+    'exclude-node worker-batch-size drain drain-timeout reboots reboot-mode ignore-storage evacuation-hook accept-mesh-interruption',
   'Encryption in etcd':
     'provider kms resources key-name retain-keys keep-retired-keys rewriter rewrite-rate purge-history no-purge-history',
   'Which cluster': 'dir kubeconfig context namespace cluster credentials-dir identity recipient',

@@ -1,23 +1,15 @@
+import { hasTimedOut, TimedOut } from '../operations/timed-out.ts';
 import { CliError, explainError } from './cli-error.ts';
 import { type Command, type Invocation, text } from './command.ts';
+import { secondsOf } from './duration.ts';
 import { overlaid } from './environment.ts';
 import type { ExitName } from './exit-codes.ts';
-
-/** The reason with which `--timeout` aborts `interrupted`. It has the name of the reason for Ctrl-C. */
-class TimedOut extends Error {
-  override readonly name = 'AbortError';
-}
-
-/** Whether `--timeout`, and not the user, has interrupted the command. */
-export function hasTimedOut(interrupted: AbortSignal): boolean {
-  return interrupted.reason instanceof TimedOut;
-}
 
 /** Runs a command, and interrupts it as Ctrl-C does once its `--timeout` has passed. Errors: `timeout`, `usage`. */
 export async function runWithinTimeout(command: Command, invocation: Invocation): Promise<ExitName> {
   const given = text(invocation.options, 'timeout');
   if (given === undefined) return command.run(invocation);
-  const seconds = (await import('./keys/request.ts')).secondsOf('--timeout', given);
+  const seconds = secondsOf('--timeout', given);
   if (seconds === 0) throw new CliError('usage', '--timeout must be at least 1s', 'Omit it to wait without a limit.');
 
   const { environment } = invocation;

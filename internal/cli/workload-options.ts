@@ -1,6 +1,7 @@
 import type { OperationSpec } from '../../api/v1alpha1/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, flag, list, type OptionSpec, type OptionValues, text } from './command.ts';
+import { secondsOf } from './duration.ts';
 
 const RESTART_POLICIES = {
   system: 'System',
@@ -56,6 +57,10 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
     summary: 'drain a control plane before its reboot; a new rotation uses auto (not on a single node)',
     choices: Object.keys(DRAIN_CHOICES),
   },
+  {
+    flags: '--drain-timeout <duration>',
+    summary: 'how long a drain may go without progress before Ichor uncordons the node; a new rotation uses 5m',
+  },
   REBOOTS_OPTION,
   {
     flags: '--reboot-mode <mode>',
@@ -80,6 +85,7 @@ export function workloadOptionsOf(
     | 'skipWorkloads'
     | 'rootCaBundle'
     | 'drain'
+    | 'drainTimeoutSeconds'
     | 'reboots'
     | 'rebootMode'
     | 'ignoreStorage'
@@ -107,11 +113,19 @@ export function workloadOptionsOf(
     ...skipsOf(options),
     ...(rootCaBundle && { rootCaBundle }),
     ...(drain && { drain }),
+    ...drainTimeoutOf(text(options, 'drainTimeout')),
     ...(reboots && { reboots }),
     ...(rebootMode && { rebootMode }),
     ...(ignoreStorage && { ignoreStorage: [...ignoreStorage] }),
     ...(excluded && { excludeNodes: [...new Set(excluded)] }),
   };
+}
+
+function drainTimeoutOf(given: string | undefined): Pick<OperationSpec, 'drainTimeoutSeconds'> {
+  if (given === undefined) return {};
+  const drainTimeoutSeconds = secondsOf('--drain-timeout', given);
+  if (drainTimeoutSeconds >= 1 && drainTimeoutSeconds <= 86_400) return { drainTimeoutSeconds };
+  throw new CliError('usage', `--drain-timeout must be between 1s and 24h, not ${given}`);
 }
 
 function skipsOf(options: OptionValues): Pick<OperationSpec, 'skipWorkloads'> {

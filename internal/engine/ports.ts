@@ -178,4 +178,6 @@ export interface HookCall {
   readonly node: string;
   /** Name of the operation. */
   readonly operation: string;
+  /** Ends this call, in place of the signal that ends the process. */
+  readonly signal?: AbortSignal | undefined;
 }

@@ -2,6 +2,9 @@ import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { renderStage } from '../../pkg/machineconfig/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
+import { RECHECK_MS } from '../rotation/decision.ts';
+import { heldNode, releaseBeforeExit } from '../rotation/drain/release.ts';
+import { contextOf } from '../rotation/tracks.ts';
 import { requireUnderstood } from '../store/error.ts';
 import type { Render } from './act/actor.ts';
 import { newCa } from './act/store.ts';
@@ -39,6 +42,11 @@ export interface EngineOptions {
 export interface Engine {
   /** Runs one reconcile of the named operation. Returns `undefined` if the operation does not exist. */
   reconcile(name: string): Promise<Reconciled | undefined>;
+  /**
+   * Takes one step towards returning the node that the operation has cordoned or evacuated to service, and does nothing
+   * else. Returns `undefined` if there is no such node.
+   */
+  release(name: string): Promise<Reconciled | undefined>;
   close(): void;
 }
 
@@ -49,6 +57,7 @@ export function createEngine(options: EngineOptions): Engine {
   const shell = createShell(options, session);
   return {
     reconcile: (name) => reconcile(shell, name),
+    release: (name) => release(shell, name),
     close() {
       shell.clients.close();
       session.close();
@@ -74,11 +83,16 @@ export function createShell(options: EngineOptions, session: Session): Shell {
   };
 }
 
-async function reconcile(shell: Shell, name: string, isRepeat: boolean = false): Promise<Reconciled | undefined> {
-  const stored = await shell.ports.store.readOperation(name);
+async function readOperation({ ports }: Shell, name: string): Promise<TalosOperation | undefined> {
+  const stored = await ports.store.readOperation(name);
   if (stored === undefined) return undefined;
   requireUnderstood(stored);
-  const operation = (await shell.ports.withOptions?.(stored)) ?? stored;
+  return (await ports.withOptions?.(stored)) ?? stored;
+}
+
+async function reconcile(shell: Shell, name: string, isRepeat: boolean = false): Promise<Reconciled | undefined> {
+  const operation = await readOperation(shell, name);
+  if (operation === undefined) return undefined;
   const { waiting } = shell;
   shell.clients.share(shell, operation);
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation, observe: observeOperation }));
@@ -102,6 +116,17 @@ async function reconcile(shell: Shell, name: string, isRepeat: boolean = false):
   }
   shell.waiting = undefined;
   return reconcile(shell, name, true);
+}
+
+async function release(shell: Shell, name: string): Promise<Reconciled | undefined> {
+  const operation = await readOperation(shell, name);
+  if (operation === undefined || heldNode(operation.status.caRotation) === undefined) return undefined;
+  const observed = await observeOperation({ ...shell, operation });
+  const { observation } = observed;
+  const decision = releaseBeforeExit(contextOf(observation, shell.settings));
+  if (decision.kind === 'act') return perform(shell, await prepare(shell, observed, decision));
+  // The status keeps saying what the operation was waiting for.
+  return { decision, observation, operation, recheckAfterMs: RECHECK_MS };
 }
 
 async function rest(shell: Shell, operation: TalosOperation, { decision, observation }: Resting): Promise<Reconciled> {

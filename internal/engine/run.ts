@@ -4,7 +4,7 @@ import type { Engine, Reconciled } from './reconcile.ts';
 
 /** The options for running an operation. */
 export interface RunOptions {
-  readonly engine: Engine;
+  readonly engine: Pick<Engine, 'reconcile'>;
   readonly clock: Ports['clock'];
   readonly name: string;
   /** Called after every reconcile. Returning `true` ends the run, for example at a hand-off that needs the user. */
@@ -34,7 +34,7 @@ export async function runOperation(options: RunOptions): Promise<RunEnd> {
   }
 }
 
-async function look(engine: Engine, name: string): Promise<Reconciled | 'stale' | undefined> {
+async function look(engine: RunOptions['engine'], name: string): Promise<Reconciled | 'stale' | undefined> {
   try {
     return await engine.reconcile(name);
   } catch (error) {

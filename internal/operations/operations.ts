@@ -8,8 +8,10 @@ import {
   resumeArgs,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
+import { RESUMED_ANNOTATION } from '../../api/v1alpha1/nodes.ts';
+import { countedAttempts } from '../rotation/drain/attempts.ts';
 import { withdrawnFromSpec } from '../rotation/membership/approvals.ts';
-import { isBlocked, isLeakResponse, isStoppedBeforeStart } from '../rotation/queue.ts';
+import { isLeakResponse, isStoppedBeforeStart } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import {
   type ClusterStore,
@@ -83,35 +85,31 @@ export function targetsAskedFor({ spec, status }: Pick<TalosOperation, 'spec' | 
 /** The spec fields that may change after an operation has started. */
 export type SpecChange = NonNullable<OperationChange['spec']>;
 
-/** Updates an operation's spec. A process that is running the operation sees the change at its next reconcile. */
-export async function changeSpec(store: ClusterStore, name: string, asked: SpecChange): Promise<TalosOperation> {
+/**
+ * Updates an operation's spec. A process that is running the operation sees the change at its next reconcile. With
+ * `resumedAt`, a person has asked for this, so a drain gets new attempts even if the spec stays the same.
+ */
+export async function changeSpec(
+  store: ClusterStore,
+  name: string,
+  asked: SpecChange,
+  resumedAt?: number,
+): Promise<TalosOperation> {
   for (;;) {
     const operation = await findOperation(store, name);
     const given = withEarlierWaivers(asked, operation.spec);
     const change = { ...given, ...withdrawnFromSpec({ ...operation, spec: { ...operation.spec, ...given } }) };
     const spec = { ...operation.spec, ...change };
-    if (isDeepStrictEqual(spec, operation.spec)) return operation;
+    const isResumed = resumedAt !== undefined && countedAttempts(operation).length > 0;
+    if (!isResumed && isDeepStrictEqual(spec, operation.spec)) return operation;
+    const resumed = isResumed && { annotations: { [RESUMED_ANNOTATION]: new Date(resumedAt).toISOString() } };
     try {
-      return await store.updateOperation(operation, { spec: change });
+      return await store.updateOperation(operation, { spec: change, ...resumed });
     } catch (error) {
       // The engine updated the operation concurrently, so try again.
       if (!(error instanceof StaleOperationError)) throw error;
     }
   }
-}
-
-/** Like `changeSpec`, for a resume. A stalled drain waits for a new generation, so a resume without options makes one. */
-export async function resumeWithSpec(
-  store: ClusterStore,
-  operation: TalosOperation,
-  asked: SpecChange,
-): Promise<TalosOperation> {
-  const changed = await changeSpec(store, operation.metadata.name, asked);
-  const { metadata, spec, status } = changed;
-  if (status.caRotation.drainStall?.generation !== metadata.generation || spec.paused || !isBlocked(changed))
-    return changed;
-  await changeSpec(store, metadata.name, { paused: true });
-  return changeSpec(store, metadata.name, { paused: false });
 }
 
 /** A name for a new operation: sorts by time, `rotate-ca-20261105-120000`. */

@@ -46,7 +46,7 @@ export async function resumedSpec(
   return {
     ...given,
     ...(changed.nodes && excludeNodes && { excludeNodes }),
-    ...(tracks.includes('keys') && { keyRotation: resumedKeys(spec, keys) }),
+    ...(tracks.includes('keys') && Object.keys(keys).length > 0 && { keyRotation: resumedKeys(spec, keys) }),
     ...(Object.keys(changed).length > 0 && { rotation: { ...spec.rotation, ...changed } }),
   };
 }

@@ -1,24 +1,30 @@
 import { hostname } from 'node:os';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { messageOf } from '../../pkg/errors/index.ts';
 import {
   createAnnouncer,
   createEngine,
   type EngineStore,
+  type HookCall,
   type Reconciled,
   type RunEnd,
   runOperation,
 } from '../engine/index.ts';
 import type { Settings } from '../rotation/context.ts';
+import { cordonText, heldNode } from '../rotation/drain/release.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Logger } from '../telemetry/index.ts';
 import { type ClaimOptions, createClaimGuard } from './claim-guard.ts';
 import { asHurried } from './recovery/hurry.ts';
+import { hasTimedOut } from './timed-out.ts';
 
 /** What running an operation needs. */
 export interface DriveOptions extends ClaimOptions {
   readonly settings: Settings;
   /** A cheaper source than the store for finding a queued leak response. */
   readonly others?: Pick<EngineStore, 'listOperations'>;
+  /** Set by a controller, which leaves a drain to its successor when it stops. */
+  readonly hasSuccessor?: boolean;
   /** Called after every reconcile. Returning `true` ends the run. */
   readonly onLook?: (reconciled: Reconciled) => boolean | Promise<boolean>;
 }
@@ -30,39 +36,75 @@ export interface RunOutcome {
   readonly observation: Observation | undefined;
 }
 
+/** How long a process that is about to exit tries to release its node. */
+const RELEASE_MS = 60_000;
+
+/** The same after `--timeout`, if the node's reboot has begun. Nobody may be there to resume the operation. */
+const REBOOT_MS = 300_000;
+
 /** Runs one operation in this process until it completes, is deleted or is stopped. The caller holds the cluster's lock. */
 export async function driveOperation(options: DriveOptions, name: string): Promise<RunOutcome> {
-  const { ports, settings, log, signal, onLook } = options;
+  const { ports, settings, log, signal, onLook, say } = options;
+  const { clock, evacuation: hook } = ports;
   using claim = createClaimGuard(options, name);
   const withOptions = (operation: TalosOperation): Promise<TalosOperation> =>
     asHurried(options.others ?? ports.store, operation);
-  const engine = createEngine({ ports: { ...ports, withOptions, beforeEffect: claim.beforeEffect }, settings });
+  let releasing: AbortController | undefined;
+  const evacuation = hook && {
+    evacuation: { ask: (call: HookCall) => hook.ask({ ...call, signal: releasing?.signal }) },
+  };
+  const engine = createEngine({
+    ports: { ...ports, ...evacuation, withOptions, beforeEffect: claim.beforeEffect },
+    settings,
+  });
   const announcer = createAnnouncer({ ports, host: hostname(), onLost: (why) => log.warn(why) });
   let last: Reconciled | undefined;
-  try {
+
+  async function record(reconciled: Reconciled): Promise<false> {
+    last = reconciled;
+    logLook(log, reconciled);
+    announcer.look(reconciled);
+    await claim.afterLook(reconciled);
+    return false;
+  }
+
+  async function run(): Promise<RunEnd> {
     await claim.start();
-    const end = await runOperation({
-      engine,
-      clock: ports.clock,
-      name,
-      signal,
-      async onLook(reconciled) {
-        last = reconciled;
-        logLook(log, reconciled);
-        announcer.look(reconciled);
-        await claim.afterLook(reconciled);
-        return onLook?.(reconciled) ?? false;
-      },
-    });
+    const look = async (each: Reconciled): Promise<boolean> => (await record(each)) || (onLook?.(each) ?? false);
+    return runOperation({ engine, clock, name, signal, onLook: look });
+  }
+
+  /** Readmits and uncordons the node that the run leaves behind. A failure does not change how the run has ended. */
+  async function release({ status: { caRotation } }: TalosOperation): Promise<void> {
+    const node = heldNode(caRotation);
+    if (node === undefined) return;
+    const limitMs = hasTimedOut(signal) && caRotation.etcdRebooting !== undefined ? REBOOT_MS : RELEASE_MS;
+    say?.(`Returning ${node} to service first. Ichor waits at most ${limitMs / 1_000} s for that.`);
+    releasing = new AbortController();
+    const stop = (): void => releasing?.abort();
+    clock.sleep(limitMs, releasing.signal).then(stop, stop);
+    await runOperation({ engine: { reconcile: engine.release }, clock, name, signal: releasing.signal, onLook: record })
+      .catch((error: unknown) => say?.(`Could not release ${node}: ${messageOf(error)}`))
+      .finally(stop);
+  }
+
+  try {
+    // The signal may interrupt a wait inside `onLook`.
+    const end = await run().catch((error: unknown) => (signal.aborted ? ('detached' as const) : Promise.reject(error)));
+    if (last && (end === 'detached' || end === 'stopped') && !options.hasSuccessor) await release(last.operation);
     return { end, operation: last?.operation, observation: last?.observation };
-  } catch (error) {
-    // The signal interrupted a wait inside `onLook`.
-    if (signal.aborted) return { end: 'detached', operation: last?.operation, observation: last?.observation };
-    throw error;
   } finally {
     engine.close();
     await announcer.close();
   }
+}
+
+/** Says which node a stopped run could not return to service, if any. */
+export function unreleasedText(operation: TalosOperation | undefined): string | undefined {
+  const status = operation?.status.caRotation;
+  const node = status && heldNode(status);
+  if (node && status.drainStartedAt !== undefined) return `Stopped while ${cordonText(node, status)}.`;
+  return node && `Stopped before ${node} was back in service.`;
 }
 
 function logLook(log: Logger, { decision, operation }: Reconciled): void {

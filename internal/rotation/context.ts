@@ -14,7 +14,7 @@ export interface Settings {
   readonly rebootRetryMs: number;
   /** How long a node may take to come back from a reboot before the rotation blocks. */
   readonly rebootDeadlineMs: number;
-  /** How long a drain may take before Ichor reports the pods that block it. */
+  /** How long Ichor waits for a workload between reboots. It is also the default timeout of a drain. */
   readonly drainDeadlineMs: number;
   /** How long the evacuation hook may keep working before Ichor reports it as overdue. */
   readonly evacuationDeadlineMs: number;

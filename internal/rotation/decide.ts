@@ -2,12 +2,12 @@ import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
 import { type Context, DEFAULT_SETTINGS, firstOf, type Settings, type Step } from './context.ts';
 import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
-import { withNodeGivenBack } from './drain/stall.ts';
+import { withNodeReleased } from './drain/release.ts';
 import { withdrawApprovals } from './membership/approvals.ts';
 import { withExcludedWorkers } from './membership/excluded-workers.ts';
 import { awaitReplacement, retire } from './membership/retire.ts';
 import type { Observation } from './observation.ts';
-import { caughtUp } from './position.ts';
+import { abandonableNow, caughtUp } from './position.ts';
 import { quiescence } from './quiescence.ts';
 import { rebooting } from './reboot/rebooting.ts';
 import { replaceBundle, runStage } from './stages.ts';
@@ -40,7 +40,9 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
   const next = firstOf(RULES, context) ?? runStage(context, stage);
-  const decision = withStopFirst(context, withNodeGivenBack(context, yieldToUpgrades(context, next)));
+  const isAborting = observation.operation.metadata.deletionTimestamp && abandonableNow(context).abandonable;
+  const released = withNodeReleased(context, yieldToUpgrades(context, next), isAborting ? 'abort' : undefined);
+  const decision = withStopFirst(context, released);
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 

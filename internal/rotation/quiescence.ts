@@ -72,6 +72,11 @@ function landsUntil({ observation, settings }: Context, { deadline, via }: InFli
   return end + settings.quiescenceMarginMs + (via === undefined ? 0 : PROXY_MARGIN_MS);
 }
 
+/** How much longer a call that an earlier process made may take effect. */
+export function takeoverLeftMs({ observation: { now, watchedSince }, settings }: Context): number {
+  return watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
+}
+
 function forget({ status }: Context, call: InFlight, message: string): Decision {
   return updateStatus('NotQuiescent', message, { inFlight: status.inFlight.filter((each) => each !== call) });
 }

@@ -19,6 +19,7 @@ export interface ObjectMeta {
   readonly generation?: number;
   readonly creationTimestamp: string;
   readonly deletionTimestamp?: string;
+  readonly deletionGracePeriodSeconds?: number;
   readonly finalizers?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -126,6 +127,7 @@ interface Container {
 export interface PodSpec {
   readonly serviceAccountName?: string;
   readonly restartPolicy?: string;
+  readonly terminationGracePeriodSeconds?: number;
   readonly priority?: number;
   readonly overhead?: object;
   readonly nodeName?: string;

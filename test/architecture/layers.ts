@@ -107,6 +107,9 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   test: ['test', 'internal', 'api', 'pkg', 'proto', 'cmd', '*'],
 };
 
+/** Where a layer may also take types from. Such an import loads no code, so decisions stay pure. */
+const TYPES_ONLY: Readonly<Record<string, readonly string[]>> = { 'internal/rotation': ['pkg/kube/nodes'] };
+
 /** Packages that only test files beside the source may import. */
 const TEST_ONLY = ['vitest', 'fast-check', 'test/builders', 'test/support'];
 
@@ -125,7 +128,9 @@ export function layerViolations(sources: readonly Source[]): string[] {
       ...(LAYERS[layer] ?? []),
       ...(isTest ? [...TEST_ONLY, 'pkg', 'pino', 'yaml', 'node-forge', '@peculiar/x509'] : []),
     ];
+    const loaded = importsOf({ ...source, text: source.text.replaceAll(/^(import|export) type \{[^;]*;/gm, '') });
     for (const imported of importsOf(source)) {
+      if (!loaded.includes(imported) && TYPES_ONLY[layer]?.some((each) => imported.startsWith(`${each}/`))) continue;
       if (imported.startsWith('node:')) continue;
       if (!allowed.some((prefix) => prefix === '*' || imported === prefix || imported.startsWith(`${prefix}/`))) {
         violations.push(`${source.path}: imports ${imported}; ${layer} may import only ${allowed.join(', ')}`);

@@ -6,15 +6,23 @@ import { ago, anObservation, wasTold } from '../builders/rotation.ts';
 const PLANES = ['cp1', 'cp2', 'cp3'];
 
 /** What Ichor decides when `node` reboots next. Talos is healthy, and the workloads are read through `client`. */
-export async function decideReboot(client: KubeClient, node: string, { status = {}, spec = {}, generation = 1 } = {}) {
+export async function decideReboot(
+  client: KubeClient,
+  node: string,
+  { status = {}, spec = {}, metadata = {}, cordon = {} } = {},
+) {
   const isCordoned = status.etcdDraining === node;
   const cache = { comebacks: new Map(), volumes: new Map(), evictable: new Set<string>() };
-  const workloads = await readRebootWorkloads(client, node, status, { now: Date.parse(ago(0)), cache });
+  const workloads = await readRebootWorkloads(client, node, status, {
+    now: Date.parse(ago(0)),
+    cache,
+    asksEveryPod: true,
+  });
   const { operation, ...rest } = anObservation({
     stage: 'Accepting',
     targets: ['etcd'],
     leader: PLANES.find((name) => name !== node),
-    except: { [node]: { node: { cordoned: isCordoned, cordonedByUs: isCordoned } } },
+    except: { [node]: { node: { cordoned: isCordoned, cordonedByUs: isCordoned, ...cordon } } },
     kubernetes: isCordoned ? { draining: { known: true, value: workloads.pods.map(({ pod }) => ({ pod })) } } : {},
     status: {
       applied: PLANES.map((name) => wasTold(name, 'Accepting', { bootID: name === node ? 'boot-1' : 'boot-0' })),
@@ -27,6 +35,6 @@ export async function decideReboot(client: KubeClient, node: string, { status = 
   return decide({
     ...rest,
     reboot,
-    operation: { ...operation, metadata: { ...operation.metadata, generation }, spec: { ...operation.spec, ...spec } },
+    operation: { ...operation, metadata: { ...operation.metadata, ...metadata }, spec: { ...operation.spec, ...spec } },
   });
 }

@@ -35,7 +35,8 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation.oldTokens':
     '`Invalidate` drops the old service-account key even if its tokens may be in use. Defaults to `Wait`.',
   'spec.keyRotation.retiredNodes': 'The same as `spec.retiredNodes`, by name.',
-  'spec.paused': 'Stops the rotation after the current step.',
+  'spec.paused':
+    'Stops the rotation after the current step. Ichor uncordons a node that it is draining, and finishes a reboot that has begun.',
   'spec.restartWorkloads':
     'Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Needed (also those that may use the API; recommended), Rolling (all), Never, or Wait until their owners have restarted them.',
   'spec.skipWorkloads':

@@ -121,6 +121,9 @@ export const RotationPolicySpec = z.object({
     'Passed to CA and service-account rotations.',
   ),
   reboots: OperationResourceSpec.shape.reboots.describe('Passed to CA rotations.'),
+  drainTimeoutSeconds: OperationResourceSpec.shape.drainTimeoutSeconds.describe(
+    'Passed to rotations of CAs and join secrets.',
+  ),
   windows: z
     .array(
       z.object({

@@ -394,6 +394,11 @@ spec:
                   enum:
                     - Always
                     - Needed
+                drainTimeoutSeconds:
+                  description: Passed to rotations of CAs and join secrets.
+                  type: integer
+                  minimum: 1
+                  maximum: 86400
                 windows:
                   description: "When rotations may start. A rotation continues after its window closes. Default: any time."
                   maxItems: 16

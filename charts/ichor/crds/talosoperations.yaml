@@ -334,7 +334,7 @@ spec:
                             type: string
                             maxLength: 253
                 paused:
-                  description: Stops the rotation after the current step.
+                  description: Stops the rotation after the current step. Ichor uncordons a node that it is draining, and finishes a reboot that has begun.
                   default: false
                   type: boolean
                 restartWorkloads:
@@ -391,6 +391,11 @@ spec:
                   type: string
                   maxLength: 4096
                   pattern: ^\/\P{C}*$
+                drainTimeoutSeconds:
+                  description: "How long a drain may go without progress before Ichor uncordons the node. Default: 300. A pod that is stopping gets its grace period, for up to an hour or this time, whichever is longer."
+                  type: integer
+                  minimum: 1
+                  maximum: 86400
                 reboots:
                   description: "`Always` (the default) reboots control planes for a new etcd CA. `Needed` spares one on which Talos, from 1.15, is verified to have restarted etcd itself. It is untested on a real Talos 1.15."
                   type: string
@@ -924,7 +929,7 @@ spec:
                             type: string
                             format: date-time
                     drainProgressAt:
-                      description: When the drain last evicted a pod, or saw one return. Its deadline counts from then.
+                      description: When a pod last left the drained node, or a moved workload came back. The timeout counts from then.
                       type: string
                       format: date-time
                     drainBatch:
@@ -932,8 +937,42 @@ spec:
                       type: integer
                       minimum: 0
                       exclusiveMinimum: true
+                    drainPodsLeft:
+                      description: How many pods were on the drained node at its last progress or eviction.
+                      type: integer
+                      minimum: 0
+                    tiedWorkloads:
+                      description: The workloads whose only pod found no other node. Later drains evict them last.
+                      type: array
+                      items:
+                        type: string
+                    downForReboot:
+                      description: The workloads whose evicted pods wait for the cordoned node.
+                      type: array
+                      items:
+                        type: string
+                    drainAttempts:
+                      description: How often each node was cordoned for its next reboot. After the second time, only a resume or a change to the spec allows another.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - count
+                          - generation
+                        properties:
+                          machine:
+                            type: string
+                          count:
+                            type: integer
+                            minimum: 0
+                            exclusiveMinimum: true
+                          generation:
+                            type: integer
+                          resumedAt:
+                            type: string
                     drainStall:
-                      description: The latest drain that Ichor stopped. It is tried again when its causes or the generation have changed.
+                      description: The latest drain that ended without a reboot, and why.
                       type: object
                       required:
                         - machine

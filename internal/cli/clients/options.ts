@@ -2,7 +2,7 @@ import { CLIENT_SPEC_FIELDS } from '../../../api/v1alpha1/clients.ts';
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { CliError } from '../cli-error.ts';
 import { list, type OptionValues, text } from '../command.ts';
-import { secondsOf } from '../keys/request.ts';
+import { secondsOf } from '../duration.ts';
 
 type ClientSpec = Pick<OperationSpec, keyof typeof CLIENT_SPEC_FIELDS>;
 

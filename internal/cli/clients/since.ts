@@ -1,5 +1,5 @@
 import { CliError } from '../cli-error.ts';
-import { secondsOf } from '../keys/request.ts';
+import { secondsOf } from '../duration.ts';
 
 const DURATION = /^(\d{1,9}[dhms]){1,4}$/;
 const TIME = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/;

@@ -1,7 +1,7 @@
 import { REQUESTED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { operationName } from '../../operations/operations.ts';
 import type { RepairRun } from '../../operations/recovery/run-repair.ts';
-import type { Invocation } from '../command.ts';
+import { flag, type Invocation } from '../command.ts';
 import { type OpenedTarget, remedyCommands } from '../open-target.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { requester } from '../requester.ts';
@@ -15,6 +15,8 @@ export async function repairRun(invocation: Invocation, cluster: OpenedTarget): 
     nameOf: (kind) => operationName(clock.now(), kind, talosCluster),
     annotations: { [REQUESTED_BY_ANNOTATION]: await requester(invocation, cluster) },
     signal: interrupted,
+    confirmedAt: flag(invocation.options, 'yes') ? undefined : clock.now(),
+    say: (line) => invocation.output.say(line),
     show: ({ operation, observation }) =>
       printStep({ ...stepOf(operation.status), nodes: observation.machines.map(({ name }) => name) }),
   };

@@ -1,6 +1,7 @@
 import { KeyRotationSpec, type KeyTarget, keyTargetsOf } from '../../../api/v1alpha1/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
+import { secondsOf } from '../duration.ts';
 
 /** For each field of the key rotation spec: its flag, the values that it accepts, and the key that it applies to. */
 const FLAGS: Readonly<Record<string, readonly [flag: string, expected: string, target?: KeyTarget]>> = {
@@ -19,18 +20,6 @@ const FLAGS: Readonly<Record<string, readonly [flag: string, expected: string, t
   tokenOverlapSeconds: ['--token-overlap', 'at most a year', 'service-account'],
   oldTokens: ['--old-tokens', 'wait or invalidate', 'service-account'],
 };
-
-const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
-
-/** Reads a duration such as `90s`, `168h` or `1d12h`. Errors: `usage`. */
-export function secondsOf(name: string, given: string): number {
-  if (!/^(\d{1,9}[smhd]){1,4}$/.test(given))
-    throw new CliError('usage', `${name}: expected a duration such as 30m, 168h or 7d, got "${given}"`);
-  return [...given.matchAll(/(\d+)(\w)/g)].reduce(
-    (sum, [, count, unit = '']) => sum + Number(count) * (UNIT_SECONDS[unit] ?? 0),
-    0,
-  );
-}
 
 /** The fields of the key spec that were set on the command line. Errors: `usage`. */
 export function readKeySpec(options: OptionValues): KeyRotationSpec {

@@ -10,13 +10,13 @@ import {
 import { clearLeftovers } from '../../operations/recovery/leftovers.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import { withImpliedTargets } from '../../operations/resume.ts';
+import { hasTimedOut } from '../../operations/timed-out.ts';
 import { leakedTargets } from '../../rotation/leaks.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { CliError, explainError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { clusterIdentity } from '../confirm.ts';
 import { expectedName, type OpenedTarget, openTarget } from '../open-target.ts';
-import { hasTimedOut } from '../timeout.ts';
 
 /** A rotation that the user has asked for. */
 export interface Starting {

@@ -1,6 +1,5 @@
 import { HANDOFF_ANNOTATION, handoffToken, isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type { RunOutcome } from '../../operations/run.ts';
-import { drainsNodes } from '../../rotation/drain/policy.ts';
+import { type RunOutcome, unreleasedText } from '../../operations/run.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
 import { isBlocked } from '../../rotation/queue.ts';
 import { commandFor, type OpenedTarget, type Suggesting } from '../open-target.ts';
@@ -20,13 +19,10 @@ export function detachedText(invocation: Suggesting, cluster: OpenedTarget, outc
   return `Detached. The controller continues. To check on it, run: ${storeCommandFor(invocation, cluster, 'operation get')}`;
 }
 
-function stoppedText({ operation, observation }: RunOutcome): string {
-  const { etcdDraining, etcdRebooting, evacuation } = operation?.status.caRotation ?? {};
-  const node = etcdDraining ?? etcdRebooting;
-  if (node !== undefined && observation !== undefined && drainsNodes(observation))
-    return `Stopped while ${node} is cordoned. Pods that need it stay down until you resume.`;
-  const busy = node ?? evacuation?.machine;
-  return busy === undefined ? 'Stopped safely.' : `Stopped before ${busy} was back in service.`;
+function stoppedText({ operation }: RunOutcome): string {
+  const node = operation?.status.caRotation.etcdRebooting;
+  const unverified = node === undefined ? '' : `, before the reboot of ${node} was verified`;
+  return unreleasedText(operation) ?? `Stopped safely${unverified}.`;
 }
 
 function needsAcknowledgement(operation: TalosOperation): boolean {

@@ -1,11 +1,14 @@
 import { join } from 'node:path';
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { takeBackup } from '../../operations/backup/take.ts';
 import type { ClusterContext } from '../../operations/cluster-view.ts';
+import { changeSpec } from '../../operations/operations.ts';
 import { isFreshBackup } from '../../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotationRequest } from '../../operations/request.ts';
-import type { Invocation } from '../command.ts';
+import { isOutOfAttempts } from '../../rotation/drain/attempts.ts';
+import { flag, type Invocation } from '../command.ts';
+import type { OpenedTarget } from '../open-target.ts';
 import { announceActivity } from '../progress/activity.ts';
 
 /** Asks whether to take a recommended step. With `--yes`, the step is declined without a prompt. */
@@ -45,4 +48,16 @@ export async function offerBackup(
     },
   );
   output.say(`Backed up etcd to ${path}`);
+}
+
+/** On a terminal, offers to drain a node that has had its attempts. An unattended run gets no new ones. */
+export async function offerDrain(
+  { options, environment }: Invocation,
+  { store }: OpenedTarget,
+  operation: TalosOperation,
+): Promise<void> {
+  const stall = operation.status.caRotation.drainStall;
+  if (stall === undefined || !isOutOfAttempts(operation, stall.machine) || flag(options, 'yes')) return;
+  if (await environment.ask?.confirm(`The drain of ${stall.machine} stopped twice: ${stall.message}. Drain it again?`))
+    await changeSpec(store, operation.metadata.name, {}, environment.clock.now());
 }

@@ -8,6 +8,7 @@ import { findOperation, resumeCommand } from '../../operations/operations.ts';
 import type { Estimate } from '../../operations/plan/estimate.ts';
 import { measuredDurations } from '../../operations/plan/measured.ts';
 import { driveOperation, type RunOutcome } from '../../operations/run.ts';
+import { hasTimedOut } from '../../operations/timed-out.ts';
 import type { Settings } from '../../rotation/context.ts';
 import { metricsOf } from '../../rotation/metrics.ts';
 import { readHandOff } from '../../store/owner-steps.ts';
@@ -22,7 +23,6 @@ import { announcing } from '../progress/activity.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
-import { hasTimedOut } from '../timeout.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext extends Suggesting {
@@ -96,7 +96,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     progress.say(
       hasTimedOut(interrupted)
         ? '--timeout has passed. Stopping after this step.'
-        : 'Stopping after this step. Press Ctrl-C again to stop now, which is also safe.',
+        : 'Stopping after this step. Press Ctrl-C again to stop now, which is safe but may leave a node cordoned.',
     );
   interrupted.addEventListener('abort', onLeaving, { once: true });
   async function onLook(reconciled: Reconciled): Promise<boolean> {

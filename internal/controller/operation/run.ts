@@ -67,6 +67,7 @@ export async function runEngine(
       ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), afterMark },
       settings,
       signal,
+      hasSuccessor: true,
       owner: await ownerOf(store),
       others: {
         listOperations: async () =>

@@ -103,7 +103,8 @@ export async function operationSpec(
   observed: ObservedPolicy,
   target: RunTarget,
 ): Promise<object> {
-  const { certificateAuthorities, restartWorkloads, reboots } = observed.policy.spec;
+  const { certificateAuthorities, restartWorkloads, reboots, drainTimeoutSeconds } = observed.policy.spec;
+  const drains = drainTimeoutSeconds && { drainTimeoutSeconds };
   switch (target.run.kind) {
     case 'certificateAuthorities':
       return {
@@ -111,13 +112,14 @@ export async function operationSpec(
         caRotation: { targets: [...new Set(certificateAuthorities?.targets)] },
         restartWorkloads,
         ...(reboots && { reboots }),
+        ...drains,
       };
     case 'serviceAccount':
       return { type: 'key-rotation', keyRotation: { targets: ['service-account'] }, restartWorkloads };
     case 'etcdEncryption':
       return { type: 'key-rotation', keyRotation: await encryptionSpec(store, observed, target) };
     default:
-      return { type: 'rotation', rotation: { targets: [JOIN_KINDS[target.run.kind]] } };
+      return { type: 'rotation', rotation: { targets: [JOIN_KINDS[target.run.kind]] }, ...drains };
   }
 }
 

@@ -1,8 +1,8 @@
 import { cordonNode, drainRound, uncordonNode } from '../../../pkg/kube/index.ts';
+import { refusalText } from '../../../pkg/kube/nodes/budgets.ts';
 import type { Effect } from '../../rotation/decision.ts';
 import type { ListedMachine } from '../machines.ts';
 import { drainSince, viaAny } from '../observe/kubernetes.ts';
-import type { EffectResult } from '../track.ts';
 import type { Actor } from './actor.ts';
 import { callOptions, timeLeft } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
@@ -18,7 +18,7 @@ export async function drain(
   actor: Actor,
   machine: ListedMachine,
   { spare = [], force = [] }: Extract<Effect, { kind: 'drain' }>,
-): Promise<EffectResult> {
+): Promise<void> {
   timeLeft(actor, machine.name);
   const { observation, aheadMs } = actor.observed;
   const since = drainSince(observation.operation, aheadMs);
@@ -26,17 +26,8 @@ export async function drain(
     drainRound(client, nodeOf(machine), { since, spare, force }),
   );
   actor.session.drainHeld.clear();
-  for (const pod of left) {
-    const held =
-      pod.why === 'budget'
-        ? `PodDisruptionBudget ${pod.budget ?? '(unnamed)'}`
-        : pod.why === 'refused'
-          ? pod.detail
-          : undefined;
-    if (held !== undefined) actor.session.drainHeld.set(`${pod.namespace}/${pod.name}`, held);
-  }
-  const drainProgressAt = new Date(actor.time.now(observation.operation)).toISOString();
-  return left.some(({ why }) => why === 'leaving') ? { patch: { drainProgressAt } } : {};
+  for (const { namespace, name, budget, detail } of left.filter(({ why }) => why !== 'leaving'))
+    actor.session.drainHeld.set(`${namespace}/${name}`, budget ? `PodDisruptionBudget ${budget}` : refusalText(detail));
 }
 
 /**

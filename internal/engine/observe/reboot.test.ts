@@ -21,10 +21,10 @@ const claim = (name, volume = {}, metadata = {}) => ({
 const stepOf = ({ kind, effect }) => effect?.kind ?? kind;
 const beforeCordon = (parts, spec) => decideReboot(clientOf(...parts), 'cp1', { spec });
 
-/** The decision in a drain of cp1 that began with `before`. */
+/** The decision in a drain of cp1 that began with `before`, once its progress is recorded. */
 async function inDrain(before, now = before, { spec = {}, status = {} } = {}) {
   const { mark } = await beforeCordon(before, spec);
-  return decideReboot(clientOf(...now), 'cp1', { spec, status: { ...mark, ...status } });
+  return decideReboot(clientOf(...now), 'cp1', { spec, status: { ...mark, ...status, drainPodsLeft: 0 } });
 }
 
 describe('replicas that share a node', () => {
@@ -48,9 +48,12 @@ describe('replicas that share a node', () => {
     ['R1 s2', 'R1 s2', 'wait'],
     ['R1 R1 R1', 'p - R1', 'drain'],
     ['R1 R1 R2 R2 p', '- R1 R2 R2 p', 'wait'],
-    ['R1 R1 R2 R2 u3', 'p R1 R2 R2 u3', 'drain'],
+    ['R1 R1 R2 R2 u3', 'p R1 R2 R2 u3', 'wait'],
+    ['R1 R1 R2', 'p R1 u2', 'wait'],
+    ['R1 R2 R3', 'R1 R2 u3', 'wait'],
   ])('from %s to %s: %s', async (before, now, step) => {
-    const decision = await inDrain([db(before)], [db(now)]);
+    const status = { takenDown: [{ owner: 'default/StatefulSet/db', at: ago(0) }] };
+    const decision = await inDrain([db(before)], [db(now)], { status });
     expect([stepOf(decision), decision.effect?.spare]).toEqual([step, undefined]);
   });
 
@@ -161,59 +164,6 @@ describe('the order of a drain', () => {
     const { effect, mark } = await inDrain(parts, parts, { status: { takenDown: taken('b'), drainBatch: 2 } });
     expect(effect.spare).toEqual(['default/a-0', 'default/c-0']);
     expect(mark).not.toHaveProperty('drainBatch');
-  });
-});
-
-describe('a drain that stalls', () => {
-  const tied = replicasOf('dns', 'R1', PINNED);
-  const decided = (parts, status, options = {}) => decideReboot(clientOf(...parts), 'cp1', { status, ...options });
-
-  /** The status after a drain that began with `before` has passed its deadline, and has given its node back. */
-  async function givenBack(before, during, earlier = {}) {
-    const status = { ...earlier, ...(await beforeCordon(before)).mark, drainProgressAt: ago(301) };
-    status.takenDown = [{ owner: 'default/StatefulSet/db', at: ago(301) }];
-    const stop = await decided(during, status);
-    expect(stop.effect).toEqual({ kind: 'update-status' });
-    const release = await decided(during, { ...status, ...stop.mark });
-    expect(release.effect).toEqual({ kind: 'uncordon', machine: 'cp1' });
-    return { ...status, ...stop.mark, ...release.after };
-  }
-
-  it('blocks on a workload that has not come back, and continues when it has', async () => {
-    const status = await givenBack([db('R1'), tied], [db('u2'), tied]);
-    const blocked = await decided([db('u2'), tied], status);
-    expect(blocked).toMatchObject({ kind: 'blocked', message: expect.stringContaining('db-0 is not ready') });
-    expect(blocked.remedies[1].args).toEqual(['operation', 'resume', '--skip-workload', 'default/StatefulSet/db']);
-    expect(stepOf(await decided([db('R2'), tied], status))).toBe('cordon');
-  });
-
-  it('is not tried again merely because the uncordon has restored a budget', async () => {
-    const healthy = [db('R1 R1'), budget(1, 2), tied];
-    const status = await givenBack(healthy, healthy.with(0, db('p R1')));
-    for (const layout of ['p R1', 's1 R1', 'R1 R1'])
-      expect(await decided(healthy.with(0, db(layout)), status)).toMatchObject({
-        kind: 'blocked',
-        message: expect.stringMatching(/db-1 is held by PodDisruptionBudget db.*db-0 cannot be scheduled/),
-      });
-    expect(stepOf(await decided([db('R1 R1'), tied], status))).toBe('cordon');
-    expect(stepOf(await decided(healthy, status, { generation: 2 }))).toBe('cordon');
-  });
-
-  it('twice for the same cause waits for the owner', async () => {
-    const [before, during] = [
-      [db('R1'), tied],
-      [db('u2'), tied],
-    ];
-    const status = await givenBack(before, during, await givenBack(before, during));
-    expect((await decided([db('R2'), tied], status)).kind).toBe('blocked');
-    expect(stepOf(await decided([db('R2'), tied], status, { generation: 2 }))).toBe('cordon');
-  });
-
-  it('readmits the storage before the uncordon', async () => {
-    const drainStall = { machine: 'cp1', message: '', causes: [], generation: 1 };
-    const evacuation = { machine: 'cp1', call: 'evacuate', since: ago(400) };
-    const status = { etcdDraining: 'cp1', drainStartedAt: ago(400), drainStall, evacuation };
-    expect(stepOf(await decided([tied], status, { spec: { evacuationHook: '/hook' } }))).toBe('readmit');
   });
 });
 

@@ -4,7 +4,6 @@ import { readPodsAtStake, type StakeCache, type StakeOptions } from '../../../pk
 import { readOutages, readReadiness } from '../../../pkg/kube/nodes/readiness.ts';
 import { createMemberReader } from '../../../pkg/kube/workloads/members.ts';
 import { drainsNodes } from '../../rotation/drain/policy.ts';
-import type { Observation } from '../../rotation/observation.ts';
 import { rebootsNext } from '../../rotation/reboot/clearance.ts';
 import type { RebootObservation, RebootWorkloads } from '../../rotation/reboot/model.ts';
 import { awaitsWorkloads } from '../../rotation/reboot/readiness.ts';
@@ -25,20 +24,24 @@ const caches = new WeakMap<Memory, { readonly at: number; readonly pods: StakeCa
 /** Adds storage and workloads to an observation, while a node is being prepared for its reboot. */
 export async function observeReboot(input: ObserveInput, observed: Observed): Promise<Observed> {
   const { observation } = observed;
-  return { ...observed, observation: { ...observation, reboot: await readReboot(input, observation) } };
+  return { ...observed, observation: { ...observation, reboot: await readReboot(input, observed) } };
 }
 
-async function readReboot(input: ObserveInput, { operation, machines, now }: Observation): Promise<RebootObservation> {
+async function readReboot(input: ObserveInput, { observation, aheadMs }: Observed): Promise<RebootObservation> {
+  const { operation, machines, now } = observation;
   const { caRotation: status } = operation.status;
   const node = status.etcdDraining ?? machines.find((machine) => rebootsNext(status, machine))?.name;
   if ((node === undefined && !awaitsWorkloads(status)) || status.etcdRebooting !== undefined) return {};
   const ask = machines.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
   const servers = { session: input.session, ask };
   const stoppedWorkload = lastStopped(operation, input.session.restarts) && status.stoppedWorkload;
+  const own = machines.find(({ name }) => name === node)?.node;
   const options = {
     spec: operation.spec,
     now,
-    cache: cacheOf(input, drainsNodes({ operation, machines }) && !isUrgent(operation)),
+    clockAheadMs: aheadMs + ((own?.known && own.value?.clockAheadMs) || 0),
+    cache: cacheOf(input),
+    asksEveryPod: drainsNodes(observation) && !isUrgent(operation),
     isOnlyNode: machines.length === 1,
   };
   const [storage, workloads] = await Promise.all([
@@ -58,7 +61,7 @@ async function readReboot(input: ObserveInput, { operation, machines, now }: Obs
 export async function readRebootWorkloads(
   client: KubeClient,
   node: string | undefined,
-  { takenDown = [], readyBefore = [], drainStartedAt, stoppedWorkload }: Partial<CaRotationStatus>,
+  { takenDown = [], readyBefore = [], drainStartedAt, stoppedWorkload, tiedWorkloads: tied }: Partial<CaRotationStatus>,
   { spec, ...options }: StakeOptions & { readonly spec?: OperationSpec },
 ): Promise<RebootWorkloads> {
   const isDraining = drainStartedAt !== undefined;
@@ -71,16 +74,15 @@ export async function readRebootWorkloads(
   ]);
   const unplaced = isDraining ? down.filter(({ state }) => state === 'unplaced').map(({ owner }) => owner) : undefined;
   const isRead = node !== undefined && spec?.drain !== 'Never';
-  const pods = isRead ? await readPodsAtStake(client, [node], { ...options, unplaced, membersIn }) : [];
+  const pods = isRead ? await readPodsAtStake(client, [node], { ...options, unplaced, tied, membersIn }) : [];
   return { pods, ...readiness, down };
 }
 
-/** With `asksEveryPod`, the dry run of an eviction is not limited to pods that have a budget. */
-function cacheOf({ memory, ports }: ObserveInput, asksEveryPod: boolean): StakeCache {
+function cacheOf({ memory, ports }: ObserveInput): StakeCache {
   const at = ports.clock.monotonic();
   const known = caches.get(memory);
   if (known !== undefined && at - known.at < CHECKS_VALID_MS) return known.pods;
-  const pods: StakeCache = { comebacks: new Map(), volumes: new Map(), ...(asksEveryPod && { evictable: new Set() }) };
+  const pods: StakeCache = { comebacks: new Map(), volumes: new Map(), evictable: new Set() };
   caches.set(memory, { at, pods });
   return pods;
 }

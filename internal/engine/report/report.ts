@@ -69,7 +69,11 @@ export function statusOf(input: StatusInput): OperationStatus {
  * exists in `status.keyRotation`, a key rotation stores it only there.
  */
 function rolloutAfter({ operation: { spec, status }, patch, stage, now }: StatusUpdate): CaRotationStatus {
-  const ended = { drainStall: undefined, ...(stage === 'Done' && { drainBatch: undefined }) };
+  const ended = {
+    drainStall: undefined,
+    drainAttempts: undefined,
+    ...(stage === 'Done' && { drainBatch: undefined, tiedWorkloads: undefined }),
+  };
   const entered = stage === status.stage ? {} : { stageStartedAt: now, etcdRestarted: [], ...ended };
   const fields = Object.entries(partOf({ ...entered, ...patch }, CA_STATUS) ?? {});
   const own = fields.filter(([field]) => !(field in KEPT_ELSEWHERE[spec.type]));

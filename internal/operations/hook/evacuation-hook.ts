@@ -67,7 +67,8 @@ async function whyNotRunnable(program: string): Promise<string | undefined> {
 }
 
 function run(call: HookCall, options: HookOptions): Promise<Answer> {
-  const { timeoutMs = TIMEOUT_MS, signal } = options;
+  const { timeoutMs = TIMEOUT_MS } = options;
+  const { signal = options.signal } = call;
   const child = spawn('/bin/sh', ['-c', GUARD, 'ichor', call.program, call.call, call.node], {
     cwd: options.directory,
     env: environmentOf(call, options),

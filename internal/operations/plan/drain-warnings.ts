@@ -1,20 +1,24 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type DrainRisks, readDrainRisks } from '../../../pkg/kube/index.ts';
-import { readPodsAtStake } from '../../../pkg/kube/nodes/drain-workloads.ts';
+import { type PodRisks, podRisksOf } from '../../../pkg/kube/nodes/drain-risks.ts';
+import { examinePods } from '../../../pkg/kube/nodes/drain-workloads.ts';
+import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
+import { podsOnNodes } from '../../../pkg/kube/workloads/pods.ts';
 import { viaAny } from '../../engine/observe/kubernetes.ts';
 import { readStorageReports } from '../../engine/workloads/reporters.ts';
+import type { DrainedPod } from '../../rotation/drain/model.ts';
 import { movesMs } from '../../rotation/drain/moves.ts';
-import { drainsNodes } from '../../rotation/drain/policy.ts';
+import { drainsNodes, drainTimeoutMs } from '../../rotation/drain/policy.ts';
 import { costOf, readyText } from '../../rotation/drain/replicas.ts';
 import { lastCopiesText, undeletableText } from '../../rotation/drain/stuck-pods.ts';
-import { isStuck, wayOf } from '../../rotation/drain/ways.ts';
+import { isStuck, keptOutByOwner, wayOf } from '../../rotation/drain/ways.ts';
 import { isExpendable, lostText } from '../../rotation/drain/workloads.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Draft, type Note, notes } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import type { DrainedPod, StorageReading } from '../../rotation/reboot/model.ts';
+import type { StorageReading } from '../../rotation/reboot/model.ts';
 import { cutOffText } from '../../rotation/reboot/storage.ts';
 import { workloadNames } from '../../rotation/workloads/names.ts';
+import { isUrgent } from '../../rotation/workloads/restart.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
@@ -32,18 +36,19 @@ export async function drainWarnings(
   const nodes = (rebootsWorkers ? machines : planes).map(({ name }) => name);
   const servers = { session, ask: planes.filter(({ talos }) => talos.known) };
   const options = { now, isOnlyNode: machines.length === 1 };
-  const [risks, pods, storage] = await Promise.all([
-    viaAny(servers, (client) => readDrainRisks(client, nodes, options)),
-    viaAny(servers, (client) => readPodsAtStake(client, nodes, options)),
+  const [listed, storage] = await Promise.all([
+    viaAny(servers, (client) => podsOnNodes(client, nodes)),
     operation.spec.ignoreStorage?.includes('all')
       ? undefined
       : viaAny(servers, (client) => readStorageReports(client, operation, store)),
   ]);
-  if (!risks.known)
+  if (!listed.known)
     return {
-      notes: notes('risk', `The pods that a drain would evict could not be listed: ${risks.message}`),
+      notes: notes('risk', `The pods that a drain would evict could not be listed: ${listed.message}`),
       drainMs: 0,
     };
+  const risks = podRisksOf(listed.value);
+  const pods = await viaAny(servers, (client) => examinePods(client, listed.value, options));
   const systems = storage?.known ? storage.value : [];
   const faults = systems.flatMap((system) => system.faults.flatMap(({ text, isMuted }) => (isMuted ? [] : text)));
   // Without a drain, every pod is down until its node is back.
@@ -61,8 +66,10 @@ export async function drainWarnings(
   );
   const all = [
     ...warnings,
-    ...(drainsNodes(observation) ? evictionNotes(operation, risks.value, atStake) : []),
-    ...storageNotes(observation, risks.value, systems),
+    ...(drainsNodes(observation)
+      ? [...evictionNotes(operation, risks, atStake), ...stopNotes(observation, atStake)]
+      : []),
+    ...storageNotes(observation, risks, systems),
     ...outageNotes(observation, atStake),
   ];
   return { notes: all, drainMs: machines.length > 1 ? Math.round(movesMs(operation, atStake) / nodes.length) : 0 };
@@ -119,6 +126,32 @@ function outageNotes({ machines, operation }: Observation, pods: readonly Draine
   ];
 }
 
+function stopNotes(observation: Observation, pods: readonly DrainedPod[]): Note[] {
+  const { operation } = observation;
+  const running = pods.filter(({ state, hasStopped }) => state !== 'terminating' && !hasStopped);
+  const jobs = running.filter(({ owner }) => splitOwner(owner).kind === 'Job');
+  const keptOut = keptOutByOwner(observation, pods);
+  const slow = running
+    .filter((pod) => wayOf(operation, pod) === 'last' && pod.graceMs > drainTimeoutMs(operation))
+    .map(({ pod, graceMs }) => `${pod} (${graceMs / 1_000} s)`);
+  const slowWay = isUrgent(operation) ? 'the reboot may cut it short' : 'their reboot waits until they have stopped';
+  return [
+    ...notes(
+      'risk',
+      jobs.length > 0 &&
+        `Draining ends the pods of these running Jobs, and a Job without retries fails: ${owners(jobs)}.`,
+      keptOut.length > 0 && [
+        `These workloads could not return to their cordoned node, so the rotation will block before its drain: ${owners(keptOut)}.`,
+        'Uncordon the node, or use --skip-workload.',
+      ],
+    ),
+    ...notes(
+      'interruption',
+      slow.length > 0 && `The grace period of these pods exceeds the drain timeout, so ${slowWay}: ${someNames(slow)}.`,
+    ),
+  ];
+}
+
 function lossWarnings(observation: Observation, pods: readonly DrainedPod[]): Draft[] {
   const { operation } = observation;
   const holding = pods.filter((each) => drainsNodes(observation) && isStuck(each) && each.holdsDaemon?.loss);
@@ -139,7 +172,7 @@ function lossWarnings(observation: Observation, pods: readonly DrainedPod[]): Dr
 
 function storageNotes(
   { machines, operation }: Observation,
-  { storagePods, storageDaemons }: DrainRisks,
+  { storagePods, storageDaemons }: PodRisks,
   systems: readonly StorageReading[],
 ): Note[] {
   if (storagePods.length === 0 || machines.length === 1 || operation.spec.evacuationHook !== undefined) return [];
@@ -161,7 +194,7 @@ function budgetsOf(pods: readonly DrainedPod[]): string[] {
   return [...new Set(pods.flatMap((pod) => pod.budgets.map(({ name }) => name + lastCopiesText(pod))))];
 }
 
-function evictionNotes(operation: TalosOperation, risks: DrainRisks, pods: readonly DrainedPod[]): Note[] {
+function evictionNotes(operation: TalosOperation, risks: PodRisks, pods: readonly DrainedPod[]): Note[] {
   const { barePods, emptyDirPods } = risks;
   const isHeld = ({ owner, servesVolumes }: DrainedPod): boolean => servesVolumes || !isExpendable(operation, owner);
   const { impossible = [], exhausted = [], operated = [] } = Object.groupBy(pods, ({ budget }) => budget ?? 'none');

@@ -45,6 +45,7 @@ function inherited(spec: OperationSpec, given: OperationSpec): Partial<Operation
     given;
   const choices = {
     drain,
+    drainTimeoutSeconds: given.drainTimeoutSeconds,
     reboots: given.reboots,
     rebootMode,
     unreachableEndpoints,

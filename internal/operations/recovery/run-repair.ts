@@ -8,8 +8,8 @@ import { repairOf } from '../../rotation/repair/model.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { ownerOf } from '../claim.ts';
 import { OperationError } from '../error.ts';
-import { resumeWithSpec } from '../operations.ts';
-import { driveOperation } from '../run.ts';
+import { changeSpec } from '../operations.ts';
+import { driveOperation, unreleasedText } from '../run.ts';
 import { startOperation } from '../start.ts';
 import { rotationToCurrentKey } from './current-key.ts';
 import type { ApplyRequest } from './draft-repair.ts';
@@ -21,6 +21,9 @@ export interface RepairRun {
   readonly nameOf: (kind: 'repair' | 'rekey') => string;
   readonly annotations: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  /** When a person confirmed the run on a terminal, if one did. */
+  readonly confirmedAt?: number | undefined;
+  readonly say?: (line: string) => void;
   readonly show: (reconciled: Reconciled) => void;
 }
 
@@ -61,11 +64,16 @@ async function repair(
   const retired = request.trustRetiredCa ? await store.readArchive() : [];
   const { repair: settings, excludeNodes } = spec;
   const operation = await (underWay
-    ? resumeWithSpec(store, underWay, {
-        ...request.spec,
-        repair: settings,
-        ...(excludeNodes && { excludeNodes }),
-      })
+    ? changeSpec(
+        store,
+        underWay.metadata.name,
+        {
+          ...request.spec,
+          repair: settings,
+          ...(excludeNodes && { excludeNodes }),
+        },
+        run.confirmedAt,
+      )
     : store.createOperation({
         name: run.nameOf('repair'),
         annotations: run.annotations,
@@ -79,7 +87,7 @@ async function repair(
 async function drive(
   ports: ConfigPorts,
   { metadata, spec }: TalosOperation,
-  { signal, show }: RepairRun,
+  { signal, show, say }: RepairRun,
 ): Promise<Observation | undefined> {
   const { store, clock } = ports;
   const owner = await ownerOf(store);
@@ -89,9 +97,11 @@ async function drive(
     return reconciled.decision.reason === 'RepairRefused' || isStuck(reconciled);
   }
   const { end, operation, observation } = await driveOperation(
-    { ports, settings: DEFAULT_SETTINGS, log: createSilentLogger(), owner, signal, onLook },
+    { ports, settings: DEFAULT_SETTINGS, log: createSilentLogger(), owner, signal, onLook, ...(say && { say }) },
     metadata.name,
   );
+  const left = end === 'detached' && unreleasedText(operation);
+  if (left) say?.(left);
   if (end === 'detached') signal.throwIfAborted();
   if (end === 'gone' || operation === undefined || observation === undefined) return undefined;
   if (end === 'done') return observation;
@@ -120,8 +130,10 @@ function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
   return ({ decision: { kind, reason, message }, operation }) => {
     // Include the stage, because a key rotation rewrites the objects twice, and the second pass is progress too.
     const step = `${operation.status.stage} ${message}`;
-    // The wait for storage has its own, longer deadline.
-    const isPatient = OPEN_ENDED.includes(reason) || (kind === 'wait' && reason === 'AwaitingStorage');
+    // The waits for storage and for a drain have their own deadlines, which can be longer.
+    const isPatient =
+      OPEN_ENDED.includes(reason) ||
+      (kind === 'wait' && (reason === 'AwaitingStorage' || reason === 'DrainingControlPlane'));
     if (isPatient || (kind === 'act' && !steps.has(step))) progressAt = clock.monotonic();
     if (kind === 'act') steps.add(step);
     return clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs;

@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { StatusPatch } from '../decision.ts';
-import type { DrainedPod, Outage } from '../reboot/model.ts';
+import type { DrainedPod, Outage } from './model.ts';
 import { majorityOf } from './replicas.ts';
 import { wayOf } from './ways.ts';
 import { isExpendable } from './workloads.ts';
@@ -30,7 +30,7 @@ export function nextMoves(context: Context, pods: readonly DrainedPod[], down: r
   );
   const turns = [...Map.groupBy(guarded, ({ owner }) => owner).values()].map((own) => turnOf(context, own, down));
   const { singles = [], others = [] } = Object.groupBy(
-    turns.flatMap(({ going }) => going).filter(({ cannotReturn }) => cannotReturn === undefined),
+    turns.flatMap(({ going }) => going).filter(({ cannotReturn, holdsMajority }) => !cannotReturn && !holdsMajority),
     (pod) => (isSingle(pod) ? 'singles' : 'others'),
   );
 
@@ -41,7 +41,7 @@ export function nextMoves(context: Context, pods: readonly DrainedPod[], down: r
   );
   // A batch is over once all its pods have left and are back.
   const begun = singles.filter(wasTaken);
-  const batch = begun.length > 0 || missed.length > 0 ? [] : refusedLast(singles).slice(0, drainBatch);
+  const { batch, nextSize } = batchOf(begun.length > 0 || missed.length > 0 ? [] : singles, drainBatch);
 
   const leaving = [...others, ...begun, ...batch];
   const added = leaving.filter((pod) => pod.replicas && !wasTaken(pod) && (!readyBefore || readyOf(pod.owner)));
@@ -52,19 +52,36 @@ export function nextMoves(context: Context, pods: readonly DrainedPod[], down: r
     awaited: [...new Set([...turns.flatMap(({ awaited = [] }) => awaited), ...(singles.length > 0 ? missed : [])])],
     mark: {
       ...(taken.length > 0 && { takenDown: [...takenDown, ...taken] }),
-      ...(batch.length > 0 && { drainBatch: drainBatch + batch.length }),
+      ...(batch.length > 0 && { drainBatch: nextSize }),
     },
   };
 }
 
-/** The workloads that this drain has moved, and that can come back without the node. */
-export function returning({ status, observation }: Context, down: readonly Outage[]): Outage[] {
+/** The next batch of single replicas. Each pod that it moves makes the following batch larger by one. */
+function batchOf(singles: readonly DrainedPod[], size: number): { batch: DrainedPod[]; nextSize: number } {
+  const batch = refusedLast(singles).slice(0, size);
+  return { batch, nextSize: size + batch.length };
+}
+
+/**
+ * The workloads that this drain has moved, and that can come back without the node. While another is down until the
+ * reboot, a pod that runs but is not ready may be waiting for that one, so it is not awaited.
+ */
+export function returning(context: Context, down: readonly Outage[]): Outage[] {
+  const { status, observation } = context;
+  const isRebootDue = down.some((each) => isDownUntilReboot(context, each));
   return down.filter(
-    ({ owner, state }) =>
+    ({ owner, state, hasRun }) =>
       state !== 'unplaced' &&
+      !(isRebootDue && state === 'starting' && hasRun) &&
       status.takenDown?.some((each) => each.owner === owner) &&
       !isExpendable(observation.operation, owner),
   );
+}
+
+/** Whether a workload has no ready pod, and only the drained node can run a new one. */
+export function isDownUntilReboot({ status }: Context, { owner, state, missing }: Outage): boolean {
+  return state === 'unplaced' && missing >= (status.readyBefore?.find((each) => each.owner === owner)?.ready ?? 1);
 }
 
 /** Lets a workload's pods leave one at a time, unless the rest are a majority. A Deployment may need one too. */
@@ -98,9 +115,9 @@ export function movesMs(operation: TalosOperation, pods: readonly DrainedPod[]):
   for (const onNode of Map.groupBy(awaited, ({ node }) => node).values()) {
     const { moves = [], ...tied } = Object.groupBy(onNode, (pod) => wayOf(operation, pod));
     let batchesMs = 0;
-    for (const queue = moves.filter(isSingle); queue.length > 0; ) {
-      const batch = queue.splice(0, size);
-      size += batch.length;
+    for (let queue = moves.filter(isSingle); queue.length > 0; ) {
+      const { batch, nextSize } = batchOf(queue, size);
+      [queue, size] = [queue.filter((pod) => !batch.includes(pod)), nextSize];
       batchesMs += slowest(batch);
     }
     const turnsMs = [...Map.groupBy(moves, ({ owner }) => owner).values()].map((own) => own.length * slowest(own));

@@ -1,7 +1,14 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { DEFAULT_SETTINGS, type Settings } from '../context.ts';
 import type { Observation } from '../observation.ts';
 
 /** Whether control planes are cordoned and drained before a reboot. On a single node, pods have nowhere to go. */
 export function drainsNodes({ operation, machines }: Pick<Observation, 'operation' | 'machines'>): boolean {
   const { drain = 'Auto' } = operation.spec;
   return drain === 'Auto' ? machines.length > 1 : drain === 'Always';
+}
+
+/** How long a drain may go without progress. */
+export function drainTimeoutMs({ spec }: TalosOperation, settings: Settings = DEFAULT_SETTINGS): number {
+  return spec.drainTimeoutSeconds === undefined ? settings.drainDeadlineMs : spec.drainTimeoutSeconds * 1_000;
 }

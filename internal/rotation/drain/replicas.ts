@@ -1,6 +1,6 @@
 import { someNames } from '../names.ts';
-import type { DrainedPod, Replicas } from '../reboot/model.ts';
 import { shownName } from '../workloads/names.ts';
+import type { DrainedPod, Replicas } from './model.ts';
 
 /**
  * What a node's reboot costs a workload, although its pods leave one at a time.
@@ -26,6 +26,19 @@ export function costOf({ replicas }: DrainedPod, takesTurns = true): Cost | unde
   if (left === 0) return 'outage';
   if (!isStateful || size < 3 || left >= majority) return undefined;
   return ready >= majority && size - downAtOnce(here) >= majority ? 'degraded' : 'majority';
+}
+
+/**
+ * Whether a pod must stay for now, because its workload has lost a replica and would lose its majority. The `unplaced`
+ * pods, which this drain has left without a node, are excused only if every replica elsewhere is ready.
+ */
+export function holdsMajority(pod: DrainedPod, unplaced: number): boolean {
+  if (pod.state !== 'ready' || !pod.replicas?.isStateful) return false;
+  if (unplaced === 0) return costOf(pod) === 'degraded';
+  const { size, ready, here } = pod.replicas;
+  const elsewhere = ready - here.filter(({ isReady }) => isReady).length;
+  const majority = majorityOf(size);
+  return elsewhere < majority && ready + unplaced >= majority && elsewhere + here.length + unplaced < size;
 }
 
 /** Names the workloads of these pods, each with its count of ready pods. */

@@ -2,8 +2,8 @@ import type { Remedies } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import { type Blocker, blockedBy, type Decision } from '../decision.ts';
 import { someNames } from '../names.ts';
-import type { DrainedPod } from '../reboot/model.ts';
 import { fix } from '../remedies/remedy.ts';
+import type { DrainedPod } from './model.ts';
 import { readyText } from './replicas.ts';
 import { isStuck, wayOf } from './ways.ts';
 import { awaitRecovery, isExpendable, skipping } from './workloads.ts';
@@ -52,8 +52,9 @@ export function undeletableText(pods: readonly DrainedPod[]): string {
 /** Says what keeps a pod on its node, worded to follow "is". */
 export function heldText(pod: DrainedPod): string | undefined {
   const { heldBy = pod.refusal?.text, cannotReturn, state } = pod;
-  if (state === 'terminating') return 'still terminating';
+  if (state === 'terminating') return `still terminating, with a grace period of ${pod.graceMs / 1_000} s`;
   if (heldBy !== undefined) return `held by ${heldBy}${lastCopiesText(pod)}`;
+  if (pod.holdsMajority) return `waiting, because its eviction would take the majority from ${readyText([pod])}`;
   return cannotReturn && `waiting, because ${cannotReturn.text}`;
 }
 
@@ -65,21 +66,21 @@ export function lastCopiesText({ lastCopies }: DrainedPod): string {
 const OPERATOR_DECIDES =
   'An operator protects a pod on this node, which may hold the only good copy of some data. Its log says why. Restore or add a replica on another node, and the operator releases the pod.';
 
-/** Replaces the general remedies, which include a reboot without a drain, for pods that a budget holds. */
+/** The remedies for pods that do not leave. Unlike the general ones, they include no reboot without a drain. */
 export function remediesFor(context: Context, pods: readonly DrainedPod[]): { remedies?: Remedies } {
-  const stuck = pods.filter(
-    ({ budgets, budget, servesVolumes }) => budgets.length > 0 && budget !== 'operated' && !servesVolumes,
-  );
-  if (stuck.length === 0) {
-    const advice = pods.find(({ lastCopies }) => lastCopies)?.product.releasesLastCopy ?? OPERATOR_DECIDES;
-    return pods.some(({ budget, servesVolumes }) => budget || servesVolumes) ? { remedies: [fix(advice)] } : {};
-  }
-  const steps = stuck.map(({ budget, product }) =>
-    budget === 'impossible'
-      ? (product.needsStandby ??
-        'Add a replica on another node, or change the PodDisruptionBudget so that it allows an eviction.')
-      : `${budget ? 'Repair the pods that are not ready' : 'Make room on another node'}, or change the PodDisruptionBudget so that it allows an eviction.`,
-  );
-  const skip = skipping(context, 'Let these pods stop with the node, despite their budget.', stuck);
-  return { remedies: [fix([...new Set(steps)].join(' ')), skip] };
+  if (pods.length === 0) return {};
+  const advice = fix([...new Set(pods.map(adviceFor))].join(' '));
+  const { operation } = context.observation;
+  const mayStay = pods.filter(({ servesVolumes, owner }) => !servesVolumes && !isExpendable(operation, owner));
+  const skip = skipping(context, 'Let these pods stop with the node, despite what holds them.', mayStay);
+  return { remedies: mayStay.length > 0 ? [advice, skip] : [advice] };
+}
+
+function adviceFor({ budget, budgets, refusal, product, lastCopies, servesVolumes }: DrainedPod): string {
+  if (servesVolumes || budget === 'operated') return (lastCopies && product.releasesLastCopy) ?? OPERATOR_DECIDES;
+  const orBudget = 'or change the PodDisruptionBudget so that it allows an eviction.';
+  if (budget === 'impossible') return product.needsStandby ?? `Add a replica on another node, ${orBudget}`;
+  if (budget === 'exhausted') return `Repair the pods that are not ready, ${orBudget}`;
+  const mayBeBudget = budgets.length > 0 && refusal?.isByBudget !== false;
+  return mayBeBudget ? `Make room on another node, ${orBudget}` : 'Fix the cause that the message names.';
 }

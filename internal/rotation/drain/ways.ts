@@ -1,6 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type { DrainedPod } from '../reboot/model.ts';
+import type { Observation } from '../observation.ts';
 import { isUrgent } from '../workloads/restart.ts';
+import type { DrainedPod } from './model.ts';
 import { isExpendable, isLostForGood } from './workloads.ts';
 
 /**
@@ -12,9 +13,12 @@ import { isExpendable, isLostForGood } from './workloads.ts';
  */
 export type Way = 'moves' | 'last' | 'storage' | 'stays';
 
+/** The pods of a node, by their way. */
+export type Ways = Partial<Record<Way, readonly DrainedPod[]>>;
+
 /** How far a drain is. */
 export interface DrainProgress {
-  /** It has passed its deadline. */
+  /** It has lasted longer than its timeout, so no expendable pod holds it any more. */
   readonly isLate: boolean;
   /** The workloads whose new pods are on their way. */
   readonly recovering: readonly string[];
@@ -23,14 +27,28 @@ export interface DrainProgress {
 const NOT_BEGUN: DrainProgress = { isLate: false, recovering: [] };
 
 /** The way of a pod. The plan, the estimate and the drain all ask this. */
-export function wayOf(operation: TalosOperation, pod: DrainedPod, { isLate, recovering } = NOT_BEGUN): Way {
+export function wayOf(operation: TalosOperation, pod: DrainedPod, progress: DrainProgress = NOT_BEGUN): Way {
+  if (pod.hasStopped) return 'stays';
   if (pod.servesVolumes) return 'storage';
-  // A budget that this drain has used up allows the next eviction once the replacement is ready.
-  const isPastBudget = isUrgent(operation)
-    ? isLate
-    : pod.budget === 'exhausted' && (isLate || !recovering.includes(pod.owner));
-  if (pod.state === 'down' || (isExpendable(operation, pod.owner) && (isStuck(pod) || isPastBudget))) return 'stays';
+  if (pod.state === 'down' || pod.followsOwner) return 'stays';
+  const isPassed = isUrgent(operation) ? progress.isLate : isPassedBySkip(pod, progress);
+  if (isExpendable(operation, pod.owner) && (isStuck(pod) || isPassed)) return 'stays';
   return pod.isTied ? 'last' : 'moves';
+}
+
+/** A skip passes any refusal. A budget that an operator or a starting pod may lift gets the drain's timeout first. */
+function isPassedBySkip(pod: DrainedPod, { isLate, recovering }: DrainProgress): boolean {
+  const { owner, state, budget, refusal, heldBy } = pod;
+  if (isLate && ((refusal ?? heldBy) !== undefined || state === 'terminating')) return true;
+  return refusal?.isByBudget === false || (budget === 'exhausted' && (isLate || !recovering.includes(owner)));
+}
+
+/** The pods that a drain would evict, although only a node that someone else has cordoned can run them. */
+export function keptOutByOwner({ machines, operation }: Observation, pods: readonly DrainedPod[]): DrainedPod[] {
+  const cordoned = machines.filter(({ node }) => node.known && node.value?.cordoned && !node.value.cordonedByUs);
+  return pods
+    .filter((pod) => cordoned.some(({ name }) => name === pod.node) && !isExpendable(operation, pod.owner))
+    .filter((pod) => pod.isTied && pod.replicas && !pod.bypassesCordon && wayOf(operation, pod) !== 'stays');
 }
 
 /** Whether a drain cannot evict this pod, or must not. */

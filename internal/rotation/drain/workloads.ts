@@ -3,10 +3,10 @@ import type { Context } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, RECHECK_MS } from '../decision.ts';
 import { waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
-import type { DrainedPod, RebootWorkloads } from '../reboot/model.ts';
 import { fix, resumeWith } from '../remedies/remedy.ts';
 import { isSkippedBy, shownName } from '../workloads/names.ts';
 import { isUrgent } from '../workloads/restart.ts';
+import type { DrainedPod, Outage } from './model.ts';
 import { drainsNodes } from './policy.ts';
 import { costOf, readyText } from './replicas.ts';
 
@@ -82,7 +82,7 @@ function skipCost(pods: readonly DrainedPod[]): string {
 }
 
 /** The wait for workloads that a drain or a reboot stopped. */
-export function notBack(context: Context, down: RebootWorkloads['down']): Blocker {
+export function notBack(context: Context, down: readonly Outage[]): Blocker {
   const names = someNames(down.map(({ owner, text }) => `${shownName(owner)} (${text})`));
   return {
     reason: 'DrainingControlPlane',

@@ -230,7 +230,6 @@ describe('a drain', () => {
     ['starting', 100, 'wait'],
     ['starting', 301, 'update-status'],
     ['broken', 100, 'wait'],
-    ['unplaced', 1, 'drain'],
   ])('with a workload %s for %d s decides: %s', (state, seconds, step) => {
     const { kind, effect } = draining(seconds, [pod('a')], { down: down(state) });
     expect(effect?.kind ?? kind).toBe(step);
@@ -239,6 +238,7 @@ describe('a drain', () => {
   it('counts the return of one workload of a batch as progress', () => {
     expect(draining(301, [pod('a')], { tried: ['y', 'z'], down: down('starting') }).mark).toEqual({
       takenDown: [{ owner: owner('z'), at: ago(301) }],
+      drainPodsLeft: 1,
       drainProgressAt: ago(0),
     });
   });
@@ -258,13 +258,18 @@ describe('a drain', () => {
     expect(draining(10, [REFUSED, pod('b'), pod('c')], { spec: LEAK }).effect.spare).toEqual(['apps/a']);
   });
 
-  it("neither overrides an operator's budget for a skipped workload nor advises it", () => {
-    const pods = [pod('a', { budget: 'operated', budgets: [{}], heldBy: 'a budget' })];
+  it("passes an operator's budget for a skipped workload only after the timeout, and a storage daemon's never", () => {
+    const held = { budget: 'operated', budgets: [{}], heldBy: 'a budget' };
     const spec = { skipWorkloads: ['apps/a'] };
-    const drainStall = { ...draining(301, pods, { spec }).mark.drainStall, releasedAt: ago(0) };
-    const { kind, advice } = decided(workloads(pods), { spec, status: { drainStall } });
+    expect(draining(300, [pod('a', held)], { spec }).effect.kind).toBe('drain');
+    expect(draining(301, [pod('a', held)], { spec }).effect.kind).toBe('reboot');
+
+    const pods = [pod('a', { ...held, servesVolumes: true })];
+    const drainStall = { ...draining(301, pods, { spec, tried: [] }).mark.drainStall, releasedAt: ago(0) };
+    const drainAttempts = [{ machine: 'cp1', count: 2, generation: 1 }];
+    const { kind, advice } = decided(workloads(pods), { status: { drainStall, drainAttempts } });
     expect(kind).toBe('blocked');
-    expect(advice).not.toMatch(/--drain|--skip/);
+    expect(advice).not.toMatch(/--drain |--skip/);
   });
 
   it.each([

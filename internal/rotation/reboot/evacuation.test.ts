@@ -292,7 +292,9 @@ describe('an evacuated node that no longer needs a reboot', () => {
 
 describe('an aborted rotation', () => {
   function deleted(evacuated: EvacuationStatus, options: ObservationOptions = {}) {
-    return toRoll({ evacuation: evacuated }, { deleted: true, stands: 'Before', ...options });
+    const observed = (status) =>
+      toRoll({ evacuation: evacuated, ...status }, { deleted: true, stands: 'Before', ...options });
+    return observed({ drainStall: decide(observed({})).mark?.drainStall });
   }
 
   it('moves storage back to a node before ending, even if the evacuation of that node was unfinished', () => {

@@ -2,7 +2,7 @@ import type { EvacuationStatus } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, timestamp } from '../context.ts';
 import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
-import { CALL_DEADLINE_MS } from '../quiescence.ts';
+import { takeoverLeftMs } from '../quiescence.ts';
 
 /** The interval between calls of a hook that is still working. */
 const HOOK_RETRY_MS = 5_000;
@@ -61,12 +61,13 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
 }
 
 /** Waits while the recorded call may still be running for an earlier process, because it would undo the opposite one. */
-function awaitEarlierCall({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
+function awaitEarlierCall(context: Context): Decision | undefined {
+  const { observation, status } = context;
   if (status.evacuation === undefined) return undefined;
   const { machine, call, since } = status.evacuation;
-  const leftMs = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
+  const leftMs = takeoverLeftMs(context);
   const message = `${machine}: waiting until an earlier process's call of the hook's ${call} must have ended`;
-  return Date.parse(since) <= watchedSince && leftMs > 0
+  return Date.parse(since) <= observation.watchedSince && leftMs > 0
     ? waitOut({ reason: 'NotQuiescent', message }, leftMs)
     : undefined;
 }

@@ -27,7 +27,9 @@ export function workloadsReturned(context: Context): Decision | undefined {
   if (reading === undefined || observation.machines.length === 1) return undefined;
   if (!reading.known)
     return isUrgent(operation) ? undefined : unreadable(context, 'the workloads that reboots stop', reading);
-  const down = reading.value.down.filter(({ owner }) => !isSkippedBy(operation.spec.skipWorkloads, owner));
+  const down = reading.value.down.filter(
+    ({ owner }) => !isSkippedBy(operation.spec.skipWorkloads, owner) && !isStoppingOn(reading.value.pods, owner),
+  );
   if (down.length === 0) return undefined;
   const blocker = notBack(context, down);
   if (isUrgent(operation))
@@ -35,6 +37,11 @@ export function workloadsReturned(context: Context): Decision | undefined {
   // Pods may start one after another, as those of an ordered StatefulSet do, so each gets the whole deadline.
   const progress = [`with ${down.reduce((sum, { missing }) => sum + missing, 0)} pods missing`];
   return waitAtMost(context, blocker, { limitMs: settings.drainDeadlineMs, recheckAfterMs: RECHECK_MS, progress });
+}
+
+/** Whether a pod of this workload is still terminating on the next node. Its drain waits for that, or its reboot ends it. */
+function isStoppingOn(pods: RebootWorkloads['pods'], workload: string): boolean {
+  return pods.some(({ owner, state }) => owner === workload && state === 'terminating');
 }
 
 /** Gives pods that have only just become unready a moment, so that they are not taken for unhealthy ones. */
@@ -53,7 +60,7 @@ export function lastRebootUndone(context: Context): Decision | undefined {
   const { reboot, operation } = context.observation;
   const wait = workloadsReturned(context);
   if (wait !== undefined || !reboot?.workloads?.known) return isUrgent(operation) ? undefined : wait;
-  const mark = recorded(context, { down: reboot.workloads.value.down });
+  const mark = recorded(context, { down: reboot.workloads.value.down, pods: [] });
   return updateStatus('RollingControlPlanes', 'checked the workloads after the last reboot', mark);
 }
 
@@ -66,10 +73,11 @@ export function withReadiness(context: Context, step: Decision): Decision {
 }
 
 /** Replaces the record of the last reboot. Each workload keeps its first count until its outcome is judged. */
-function recorded({ status }: Context, { down, serving = [] }: Pick<RebootWorkloads, 'down' | 'serving'>): StatusPatch {
+function recorded({ status }: Context, { down, pods, serving = [] }: RebootWorkloads): StatusPatch {
   const short = (status.readyBefore ?? []).filter(({ owner }) => down.some((each) => each.owner === owner));
-  // What this node's evacuation hook has stopped keeps its count from before the hook.
-  const next = new Map([...serving, ...(status.etcdDraining ? short : [])].map((each) => [each.owner, each]));
+  // What this node's evacuation hook or an earlier drain of it has stopped keeps its count from before that.
+  const kept = short.filter(({ owner }) => status.etcdDraining !== undefined || isStoppingOn(pods, owner));
+  const next = new Map([...serving, ...kept].map((each) => [each.owner, each]));
   const stopped = serving.map(({ owner, ready, apiVersion }) => ({
     owner,
     action: 'Drained' as const,

@@ -20,11 +20,16 @@ const GONE = {
   drainCutoff: undefined,
   drainTriedAt: undefined,
   drainProgressAt: undefined,
+  drainPodsLeft: undefined,
+  downForReboot: undefined,
   drainStall: undefined,
   etcdForfeited: undefined,
 };
 /** The status fields that are cleared once the node's storage is readmitted too. */
 const BACK = { ...GONE, evacuation: undefined };
+
+const REBOOTED = { ...BACK, drainAttempts: undefined };
+const CORDONED = '; cp2 is cordoned, so pods that need it stay down';
 
 /** `cp2` was asked to reboot this many seconds ago. By default, its boot ID is still `boot-1`. */
 function asked(seconds: number, cp2: MachineOptions = {}, options: ObservationOptions = {}) {
@@ -61,6 +66,15 @@ function leftBehind(except: ObservationOptions['except'] = {}): ObservationOptio
 
 const ANOTHER = { boot: 'boot-2', node: { ...OURS, bootId: 'boot-2' } };
 
+/** The decision that follows the release of `cp2`, whose reboot stays in the status. */
+function afterRelease(seconds: number, cp2: MachineOptions, options: ObservationOptions = {}) {
+  const { effect, after } = decide(asked(seconds, { ...ANOTHER, ...cp2 }, options));
+  expect(effect).toEqual({ kind: 'uncordon', machine: 'cp2' });
+  expect(after).not.toHaveProperty('etcdRebooting');
+  const status = { ...options.status, ...after };
+  return decide(asked(seconds, { ...ANOTHER, ...cp2, node: { bootId: 'boot-2' } }, { ...options, status }));
+}
+
 describe('the rotation, while a control plane reboots,', () => {
   it('waits while the node is unreachable', () => {
     expect(decide(asked(30, { unknown: 'unreachable' }))).toEqual({
@@ -88,7 +102,7 @@ describe('the rotation, while a control plane reboots,', () => {
     expect(decide(asked(1201, { unknown: 'unreachable' }))).toEqual({
       kind: 'blocked',
       reason: 'RebootOverdue',
-      message: 'cp2 is rebooting: cp2 (10.0.0.2): connection refused; expected it back within 20 minutes',
+      message: `cp2 is rebooting: cp2 (10.0.0.2): connection refused; expected it back within 20 minutes${CORDONED}`,
       recheckAfterMs: 30_000,
     });
   });
@@ -117,7 +131,7 @@ describe('the rotation, while a control plane reboots,', () => {
     expect(withoutSubject(decide(asked(200, { unknown })))).toEqual({
       kind: 'blocked',
       reason,
-      message,
+      message: message + CORDONED,
       recheckAfterMs: 30_000,
     });
   });
@@ -199,7 +213,7 @@ describe('a requested reboot that has not happened', () => {
     expect(withoutSubject(decide(asked(300, {}, options)))).toEqual({
       kind: 'blocked',
       reason,
-      message,
+      message: message + CORDONED,
       recheckAfterMs: 30_000,
     });
   });
@@ -227,7 +241,7 @@ describe('a requested reboot that has not happened', () => {
       reason: 'RebootingEtcd',
       message:
         'cp2 still reports boot boot-1; etcd on cp3 is not running; expected Running and healthy; applying the config to that node before retrying the reboot',
-      mark: GONE,
+      mark: { ...GONE, etcdDraining: 'cp2' },
     });
   });
 
@@ -245,7 +259,7 @@ describe('a requested reboot that has not happened', () => {
     expect(decide(asked(300, {}, { paused: true }))).toEqual({
       kind: 'wait',
       reason: 'PausedByUser',
-      message: 'paused; cp2 still reports boot boot-1',
+      message: `paused; cp2 still reports boot boot-1${CORDONED}`,
       recheckAfterMs: 5000,
     });
   });
@@ -256,7 +270,7 @@ describe('a requested reboot that has not happened', () => {
     expect(decide(asked(1201, {}, { status }))).toEqual({
       kind: 'blocked',
       reason: 'RebootOverdue',
-      message: 'cp2 still reports boot boot-1; expected another one',
+      message: `cp2 still reports boot boot-1; expected another one${CORDONED}`,
       recheckAfterMs: 30_000,
     });
   });
@@ -286,7 +300,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
       effect: { kind: 'uncordon', machine: 'cp2' },
       reason: 'RebootingEtcd',
       message: 'cp2 has rebooted and etcd is healthy',
-      after: { ...BACK, etcdRebootEndedAt: ago(0), etcdRestarted: ['cp1', 'cp2'] },
+      after: { ...REBOOTED, etcdRebootEndedAt: ago(0), etcdRestarted: ['cp1', 'cp2'] },
     });
   });
 
@@ -321,7 +335,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
       effect: { kind: 'uncordon', machine: 'cp2' },
     });
     expect(
-      decide(asked(1500, ANOTHER, { stage: 'Issuing', except: { cp3: { ...cp3, stands: 'Accepting' } } })),
+      afterRelease(1500, {}, { stage: 'Issuing', except: { cp3: { ...cp3, stands: 'Accepting' } } }),
     ).toMatchObject({ kind: 'blocked', reason: 'EtcdNotWhole' });
   });
 
@@ -355,7 +369,10 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   ];
 
   it.each(notYet)('makes the rotation wait while %s', (_what, options, message, watch) => {
-    expect(withoutSubject(decide(asked(60, { ...ANOTHER, ...options })))).toEqual({
+    const isOwnFault = options.talos ?? options.node;
+    const decision = isOwnFault ? decide(asked(60, { ...ANOTHER, ...options })) : afterRelease(60, options);
+
+    expect(withoutSubject(decision)).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
       message,
@@ -365,12 +382,14 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   });
 
   it.each(notYet)('blocks the rotation after twenty minutes while %s', (_what, options, message) => {
-    expect(decide(asked(1201, { ...ANOTHER, ...options }))).toMatchObject({ kind: 'blocked', message });
+    const decision = options.node ? decide(asked(1201, { ...ANOTHER, ...options })) : afterRelease(1201, options);
+
+    expect(decision).toMatchObject({ kind: 'blocked', message: message + (options.node ? CORDONED : '') });
   });
 
-  it('stays cordoned until the other nodes are healthy too', () => {
+  it('is uncordoned at once, while the rotation waits until the other nodes are healthy too', () => {
     expect(
-      decide(asked(60, ANOTHER, { except: { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } } })),
+      afterRelease(60, {}, { except: { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } } }),
     ).toMatchObject({
       kind: 'wait',
       message: 'cp2 is back; Node w1: no heartbeat; expected Ready',
@@ -386,17 +405,17 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
     'must be healthy before a worker that is NotReady for 180 s blocks the rotation (%s after %i s, control plane %j)',
     (kind, seconds, own) => {
       const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
-      const observation = asked(600, { ...ANOTHER, ...own }, { except });
-      observation.operation.status.caRotation.waits = [{ cause: 'NodeNotReady', until: ago(seconds - 180) }];
+      const options = { except, status: { waits: [{ cause: 'NodeNotReady', until: ago(seconds - 180) }] } };
+      const decision = own.node ? decide(asked(600, { ...ANOTHER, ...own }, options)) : afterRelease(600, own, options);
 
-      expect(decide(observation).kind).toBe(kind);
+      expect(decision.kind).toBe(kind);
     },
   );
 
   it('is still polled while Ichor waits for another node, in case the rebooted node goes down again', () => {
     const except = { cp1: { talos: { etcdService: { running: true, healthy: false } } } };
 
-    expect(decide(asked(60, ANOTHER, { except }))).toMatchObject({
+    expect(afterRelease(60, {}, { except })).toMatchObject({
       kind: 'wait',
       message: 'cp2 is back; etcd on cp1 is running but not healthy; expected healthy',
       watch: ['cp2', 'cp1'],
@@ -412,7 +431,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   it("leaves the rotation blocked at once if another node's config was changed outside Ichor", () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'a third CA' } };
 
-    expect(withoutSubject(decide(asked(60, ANOTHER, { except: { cp3: { standing } } })))).toEqual({
+    expect(withoutSubject(afterRelease(60, {}, { except: { cp3: { standing } } }))).toEqual({
       kind: 'blocked',
       reason: 'ForeignConfiguration',
       message: 'cp2 is back; cp3, etcd: a third CA',
@@ -428,7 +447,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
       effect: { kind: 'uncordon', machine: 'cp2' },
       reason: 'RebootingEtcd',
       message: 'cp2 came back with the configuration of an earlier stage; reapplying the config and rebooting it again',
-      after: BACK,
+      after: REBOOTED,
     });
   });
 
@@ -438,7 +457,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
       effect: { kind: 'update-status' },
       reason: 'RebootingEtcd',
       message: 'cp2 came back with the configuration of an earlier stage; reapplying the config and rebooting it again',
-      after: BACK,
+      after: REBOOTED,
     });
   });
 

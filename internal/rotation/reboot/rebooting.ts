@@ -9,8 +9,9 @@ import {
   timestamp,
 } from '../context.ts';
 import { act, type Blocker, blockedBy, type Decision, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
+import { withoutAttempts } from '../drain/attempts.ts';
 import { drainsNodes } from '../drain/policy.ts';
-import { NOT_DRAINING, releaseEffect } from '../drain/release.ts';
+import { NOT_DRAINING, release } from '../drain/release.ts';
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
@@ -18,7 +19,6 @@ import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
 import type { MachineObservation } from '../observation.ts';
 import { isServing } from '../restart.ts';
 import { withoutCutOff } from '../track.ts';
-import { readmit } from './evacuation.ts';
 import { rebootEffect } from './roll.ts';
 
 const MARKER_GONE: StatusPatch = {
@@ -29,8 +29,8 @@ const MARKER_GONE: StatusPatch = {
 };
 
 /**
- * Follows the reboot that the status records. It waits for a new boot ID and for the gates, and then readmits the
- * node's storage and uncordons it. No other node changes meanwhile.
+ * Follows the reboot that the status records, until there is a new boot ID and the gates pass. No other node
+ * changes meanwhile.
  */
 export function rebooting(context: Context): Decision | undefined {
   const name = context.status.etcdRebooting;
@@ -102,7 +102,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     if (!isForOthersAlone) return hold(context, { ...blocker, message: found });
     // Another node needs its config first, and no config is applied while a reboot is recorded.
     const first = `${found}; applying the config to that node before retrying the reboot`;
-    return updateStatus('RebootingEtcd', first, MARKER_GONE);
+    return updateStatus('RebootingEtcd', first, { ...MARKER_GONE, etcdDraining: context.status.etcdDraining });
   }
   const isUncordoned = machine.node.known && machine.node.value?.cordoned === false;
   if (isUncordoned && drainsNodes(context.observation)) {
@@ -127,11 +127,10 @@ function isPartOfReboot(machine: KnownMachine, blocker: Blocker): boolean {
 }
 
 function back(context: Context, machine: KnownMachine): Decision {
-  const effect = releaseEffect(machine);
-  const released = { ...MARKER_GONE, evacuation: undefined };
+  const released = { ...MARKER_GONE, ...withoutAttempts(context.observation.operation, machine.name) };
   if (isBehind(context, machine)) {
     const message = `${machine.name} came back with the configuration of an earlier stage; reapplying the config and rebooting it again`;
-    return readmit(context) ?? act(effect, 'RebootingEtcd', message, { after: released });
+    return release(context, machine, 'RebootingEtcd', message, released);
   }
   const restart = kubeletRestartAfterBoot(context, machine);
   if (restart !== undefined) return restart;
@@ -153,8 +152,5 @@ function back(context: Context, machine: KnownMachine): Decision {
       etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
     }),
   };
-  // Readmit the node's storage before the uncordon, because pods that return may need it at once.
-  return (
-    readmit(context) ?? act(effect, 'RebootingEtcd', `${machine.name} has rebooted and etcd is healthy`, { after })
-  );
+  return release(context, machine, 'RebootingEtcd', `${machine.name} has rebooted and etcd is healthy`, after);
 }

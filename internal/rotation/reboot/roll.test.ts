@@ -34,8 +34,16 @@ function afterUncordon(seconds: number, options: ObservationOptions = {}) {
   const { mark } = decide(draining(seconds, options));
   const { effect, after } = decide(draining(seconds, { ...options, status: { ...options.status, ...mark } }));
   expect(effect).toEqual({ kind: 'uncordon', machine: 'cp1' });
-  return decide(toRoll({ ...options, status: { ...options.status, ...after } }));
+  return decide(
+    toRoll({ ...options, except: { ...options.except, cp1: {} }, status: { ...options.status, ...after } }),
+  );
 }
+
+const BEGUN = {
+  etcdDraining: 'cp1',
+  drainStartedAt: ago(0),
+  drainAttempts: [{ machine: 'cp1', count: 1, generation: 1 }],
+};
 
 function pods(...value: { pod: string; heldBy?: string }[]): ObservationOptions['kubernetes'] & object {
   return { draining: { known: true, value } };
@@ -48,7 +56,8 @@ describe('the planned reboot of a control plane', () => {
       effect: { kind: 'cordon', machine: 'cp1' },
       reason: 'CordoningControlPlane',
       message: 'cp1: cordoning it before its reboot',
-      mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z', drainCutoff: undefined },
+      mark: BEGUN,
+      after: { drainProgressAt: ago(0) },
     });
   });
 
@@ -60,7 +69,7 @@ describe('the planned reboot of a control plane', () => {
       effect: { kind: 'drain', machine: 'cp1' },
       reason: 'DrainingControlPlane',
       message: 'cp1: 2 pods to evict, including default/db-0, held by PodDisruptionBudget db',
-      mark: { drainTriedAt: '2026-11-05T12:00:00.000Z', drainCutoff: expect.any(String) },
+      mark: { drainPodsLeft: 2, drainTriedAt: '2026-11-05T12:00:00.000Z', drainCutoff: expect.any(String) },
     });
   });
 
@@ -108,7 +117,7 @@ describe('the planned reboot of a control plane', () => {
       cp2: { node: { cordoned: true } },
     } as const;
 
-    expect(decide(toRoll({ except, status: { etcdDraining: 'cp1' } }))).toMatchObject({
+    expect(afterUncordon(10, { except })).toMatchObject({
       kind: 'blocked',
       reason: 'ControlPlaneCordoned',
     });
@@ -120,7 +129,7 @@ describe('the planned reboot of a control plane', () => {
       effect: { kind: 'update-status' },
       reason: 'DrainingControlPlane',
       message: 'cp1: already cordoned; draining it',
-      mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z', drainCutoff: undefined },
+      mark: { ...BEGUN, drainProgressAt: ago(0) },
     });
   });
 });
@@ -300,7 +309,7 @@ describe('the drain of a control plane before its reboot', () => {
     const kubernetes = { draining: { known: false, why: 'failed', message: '503' } } as const;
 
     expect(decide(draining(10, { kubernetes })).mark.drainStall).toMatchObject({
-      causes: ['KubernetesUnknown'],
+      causes: [],
       message: 'pods of cp1: 503',
     });
   });
@@ -327,16 +336,8 @@ describe('the drain of a control plane before its reboot', () => {
   it('asks once more after the deadline if this process has not seen the refusal', () => {
     const kubernetes = pods({ pod: 'default/db-0' });
 
-    expect(decide(draining(3000, { kubernetes, ...tried(2000) })).effect.kind).toBe('drain');
-  });
-
-  it('leaves the node cordoned while the operation is paused', () => {
-    const drainStall = { machine: 'cp1', message: '', causes: [], generation: 1 };
-    const { operation, ...rest } = draining(301, { kubernetes: held, status: { drainStall } });
-
-    expect(decide({ ...rest, operation: { ...operation, spec: { ...operation.spec, paused: true } } }).kind).toBe(
-      'wait',
-    );
+    expect(decide(draining(3000, { kubernetes, ...tried(2800) })).effect.kind).toBe('drain');
+    expect(decide(draining(3000, { kubernetes, ...tried(1) })).mark).toHaveProperty('drainStall');
   });
 
   it('ends with an uncordon if the node reboots by itself during the drain', () => {
@@ -354,6 +355,8 @@ describe('the drain of a control plane before its reboot', () => {
         drainCutoff: undefined,
         drainTriedAt: undefined,
         drainProgressAt: undefined,
+        drainPodsLeft: undefined,
+        downForReboot: undefined,
         drainStall: undefined,
         etcdForfeited: undefined,
         evacuation: undefined,

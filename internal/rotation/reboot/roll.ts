@@ -1,10 +1,11 @@
 import { caImpact } from '../ca/behind.ts';
 import { type Context, controlPlanes, firstOf, isKnown, isLeader, type KnownMachine, timestamp } from '../context.ts';
 import { act, type Decision, type Effect, updateStatus } from '../decision.ts';
+import { stalled } from '../drain/attempts.ts';
+import { cordon, tiedPodsCanReturn } from '../drain/cordon.ts';
 import { drain } from '../drain/drain.ts';
 import { drainsNodes } from '../drain/policy.ts';
-import { NOT_DRAINING, releaseEffect } from '../drain/release.ts';
-import { stalled } from '../drain/stall.ts';
+import { heldNode, release } from '../drain/release.ts';
 import { drainCanEnd } from '../drain/stuck-pods.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
@@ -13,7 +14,7 @@ import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { bootChangeFor, withoutCutOff } from '../track.ts';
 import { holdsVirtualIp } from '../virtual-ip.ts';
 import { clearance } from './clearance.ts';
-import { evacuate, readmit } from './evacuation.ts';
+import { evacuate } from './evacuation.ts';
 import { gatherEvidence, loadsByReboot, whyNotSpared } from './evidence.ts';
 import { rebootNeedOf } from './need.ts';
 import { lastRebootUndone, withReadiness } from './readiness.ts';
@@ -37,8 +38,8 @@ function rebootNext(context: Context): Decision | undefined {
     .filter(
       (machine) => (machines.includes(machine) && awaitsReboot(context, machine)) || bootChangeFor(context, machine),
     );
-  const release = releaseDrained(context, waiting);
-  if (release !== undefined) return release;
+  const released = releaseDrained(context, waiting);
+  if (released !== undefined) return released;
   const { etcdDraining, evacuation, drainStall } = context.status;
   const next =
     // Only one node is cordoned at a time.
@@ -78,12 +79,11 @@ function markUnmarked(context: Context, machine: KnownMachine): Decision {
 
 /** Releases a drained node that has rebooted by itself, serves the new certificate, or has left the cluster. */
 function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Decision | undefined {
-  const name = context.status.etcdDraining ?? context.status.evacuation?.machine;
+  const name = heldNode(context.status);
   if (name === undefined || waiting.some((machine) => machine.name === name)) return undefined;
-  const effect = releaseEffect(context.observation.machines.find((each) => each.name === name));
+  const machine = context.observation.machines.find((each) => each.name === name);
   const message = `${name} was being drained but no longer needs a reboot; uncordoning it`;
-  const after = { ...NOT_DRAINING, evacuation: undefined };
-  return readmit(context) ?? act(effect, 'RollingControlPlanes', message, { after });
+  return release(context, machine, 'RollingControlPlanes', message);
 }
 
 function prepare(context: Context, machine: KnownMachine): Decision | undefined {
@@ -95,23 +95,11 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
   if (!drainsNodes(context.observation)) return forfeit(context, machine);
   const isDown = bootChangeFor(context, machine)?.isDown === true;
   // This follows the hook, which may lift a budget.
-  const endless = isDown ? undefined : drainCanEnd(context, name);
-  if (endless !== undefined) return endless;
-  const node = machine.node.known ? machine.node.value : undefined;
-  const mark = {
-    etcdDraining: name,
-    drainStartedAt: timestamp(context),
-    drainCutoff: undefined,
-    drainProgressAt: undefined,
-  };
-  if (node !== undefined && !node.cordoned)
-    return act({ kind: 'cordon', machine: name }, 'CordoningControlPlane', `${name}: cordoning it before its reboot`, {
-      mark,
-    });
-  if (context.status.etcdDraining !== name || context.status.drainStartedAt === undefined)
-    return updateStatus('DrainingControlPlane', `${name}: already cordoned; draining it`, mark);
+  const harmful = isDown ? undefined : (tiedPodsCanReturn(context, name) ?? drainCanEnd(context, name));
+  const first = harmful ?? cordon(context, machine);
+  if (first !== undefined) return first;
   // Skip the drain of a node that is down until it reboots, because pods never leave a node that is not Ready.
-  const isStranded = node?.ready !== true && isDown;
+  const isStranded = isDown && !(machine.node.known && machine.node.value?.ready);
   return (isStranded ? undefined : drain(context, name)) ?? forfeit(context, machine);
 }
 

@@ -30,9 +30,9 @@ export interface Refusal {
 /** Whether a pod may leave, now and during a drain. */
 export interface BudgetVerdict {
   readonly kind: BudgetKind | undefined;
-  readonly refusal: Refusal | undefined;
-  /** The budgets that cover it, each with its `namespace/name` and what it demands. */
-  readonly budgets: readonly { readonly name: string; readonly rule: string }[];
+  readonly refusal?: Refusal | undefined;
+  /** The budgets that cover it, each with its `namespace/name`. */
+  readonly budgets: readonly { readonly name: string }[];
 }
 
 /** Options for `readBudgets`. */
@@ -41,7 +41,9 @@ export interface BudgetOptions {
   readonly isOnlyNode?: boolean;
   readonly membersIn?: MemberReader;
   readonly isTied?: TieReader;
-  /** If set, pods without a budget are asked about too, except those whose UIDs it has collected. */
+  /** Also asks about pods without a budget, whose eviction a webhook may refuse. */
+  readonly asksEveryPod?: boolean | undefined;
+  /** The UIDs of such pods that were allowed to leave, and are not asked about again. */
   readonly evictable?: Set<string> | undefined;
 }
 
@@ -52,6 +54,7 @@ export async function readBudgets(
     isOnlyNode = false,
     membersIn = createMemberReader(client),
     isTied = createTieReader(client, membersIn),
+    asksEveryPod = false,
     evictable,
   }: BudgetOptions = {},
 ): Promise<(pod: PodObject) => Promise<BudgetVerdict>> {
@@ -96,13 +99,10 @@ export async function readBudgets(
 
   return async (pod) => {
     const covering = items.filter((budget) => covers(budget, pod));
-    const budgets = covering.map(({ metadata, spec }) => ({
-      name: `${metadata.namespace}/${metadata.name}`,
-      rule: `minAvailable ${spec.minAvailable ?? '-'}, maxUnavailable ${spec.maxUnavailable ?? '-'}`,
-    }));
-    const isAsked = covering.length > 0 || evictable?.has(pod.metadata.uid) === false;
+    const budgets = covering.map(({ metadata }) => ({ name: `${metadata.namespace}/${metadata.name}` }));
+    const isAsked = covering.length > 0 || (asksEveryPod && !evictable?.has(pod.metadata.uid));
     const refusal = isAsked ? await askToEvict(client, pod, covering) : undefined;
-    if (refusal === undefined) evictable?.add(pod.metadata.uid);
+    if (isAsked && refusal === undefined) evictable?.add(pod.metadata.uid);
     if (covering[0] === undefined) return { kind: undefined, refusal, budgets };
     const isRefused = refusal?.isByBudget === true;
     const kind = covering.length > 1 && isRefused ? 'impossible' : await kindOf(covering[0], pod, isRefused);
@@ -122,11 +122,16 @@ async function askToEvict(
     // The server names the budget, unless there are several. Any other 429 is from a webhook, or throttling.
     const isByBudget = result.budget !== undefined || covering.length > 1;
     const names = covering.map(({ metadata }) => metadata.name).join(' and ');
-    return { isByBudget, text: isByBudget ? `PodDisruptionBudget ${names || result.budget}` : result.why };
+    return { isByBudget, text: isByBudget ? `PodDisruptionBudget ${names || result.budget}` : refusalText(result.why) };
   } catch (error) {
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook', 'server-error', 'timeout')) throw error;
-    return { isByBudget: false, text: error.found };
+    return { isByBudget: false, text: refusalText(error.found) };
   }
+}
+
+/** Quotes the server's answer to an eviction, worded to follow "held by". */
+export function refusalText(answer: string): string {
+  return `the API server (${answer})`;
 }
 
 /** Whether an operator manages the budget: it owns the budget, or the one pod that the budget protects. */

@@ -77,7 +77,12 @@ const CLOCK_SKEW_MS = 120_000;
  * `nodeName`, it must be newer than `since` by at least the allowed clock skew.
  */
 function hasReturned(pod: PodObject, since = Number.POSITIVE_INFINITY): boolean {
-  return isMadeAfter(pod, toleratesCordon(pod) || isPinned(pod) ? since : since + CLOCK_SKEW_MS);
+  return isMadeAfter(pod, bypassesCordon(pod) ? since : since + CLOCK_SKEW_MS);
+}
+
+/** Whether a pod like this one can start on a cordoned node. */
+export function bypassesCordon(pod: PodObject): boolean {
+  return toleratesCordon(pod) || isPinned(pod);
 }
 
 interface ManagedPodFields {

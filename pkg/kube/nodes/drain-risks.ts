@@ -1,6 +1,6 @@
 import type { PodObject } from '../objects.ts';
 import type { KubeClient } from '../transport/client.ts';
-import { isFinished, podsOnNode } from '../workloads/pods.ts';
+import { isFinished, podsOnNodes } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { type BudgetKind, readBudgets } from './budgets.ts';
 import { planDrain } from './drain-plan.ts';
@@ -27,12 +27,8 @@ export async function readDrainRisks(
   nodes: readonly string[],
   { isOnlyNode }: { readonly isOnlyNode: boolean },
 ): Promise<DrainRisks> {
-  const pods = (await Promise.all(nodes.map((node) => podsOnNode(client, node))))
-    .flat()
-    .filter((pod) => !isFinished(pod));
-  const evict = planDrain(pods).evict.filter(({ leaving }) => !leaving);
-  const evicted = pods.filter(({ metadata }) => evict.some(({ uid }) => uid === metadata.uid));
-  const verdicts = await Promise.all(evicted.map(await readBudgets(client, { isOnlyNode })));
+  const pods = await podsOnNodes(client, nodes);
+  const verdicts = await Promise.all(evictedOf(pods).map(await readBudgets(client, { isOnlyNode })));
   const budgetsOf = (kind: BudgetKind): string[] => [
     ...new Set(
       verdicts
@@ -40,14 +36,29 @@ export async function readDrainRisks(
         .flatMap(({ budgets }) => budgets.map(({ name }) => name)),
     ),
   ];
+  return { ...podRisksOf(pods), impossibleBudgets: budgetsOf('impossible'), operatedBudgets: budgetsOf('operated') };
+}
+
+function evictedOf(pods: readonly PodObject[]): PodObject[] {
+  const uids = new Set(planDrain(pods).evict.flatMap(({ uid, leaving }) => (leaving ? [] : uid)));
+  return pods.filter((pod) => uids.has(pod.metadata.uid) && !isFinished(pod));
+}
+
+/** The risks that the pods themselves show. */
+export type PodRisks = Omit<DrainRisks, 'impossibleBudgets' | 'operatedBudgets'>;
+
+/** Finds those risks among all the pods of some nodes. */
+export function podRisksOf(all: readonly PodObject[]): PodRisks {
+  const pods = all.filter((pod) => !isFinished(pod));
+  const evicted = evictedOf(pods);
   return {
-    barePods: evict.filter(({ unmanaged }) => unmanaged).map(nameOf),
+    barePods: planDrain(evicted)
+      .evict.filter(({ unmanaged }) => unmanaged)
+      .map(nameOf),
     emptyDirPods: evicted
       .filter(keepsDataInEmptyDir)
       .map(({ metadata }) => nameOf(metadata))
       .sort(),
-    impossibleBudgets: budgetsOf('impossible'),
-    operatedBudgets: budgetsOf('operated'),
     storagePods: pods.filter(holdsStorage).map(({ metadata }) => nameOf(metadata)),
     storageDaemons: pods.flatMap((pod) => {
       const { servesVolumes, reportedBy } = productOf(pod);

@@ -3,14 +3,22 @@ import type { Traits } from '../products/product.ts';
 import type { KubeClient } from '../transport/client.ts';
 import { isKubeError } from '../transport/errors.ts';
 import { type NoComeback, whyPodCannotReturn } from '../workloads/comeback.ts';
-import { createMemberReader, isKeptRunning, type MemberReader, type Members } from '../workloads/members.ts';
+import {
+  createMemberReader,
+  formerOwner,
+  isKeptRunning,
+  isReplaced,
+  type MemberReader,
+  type Members,
+} from '../workloads/members.ts';
 import { earlierPodHolds } from '../workloads/ordered-sets.ts';
 import { type PodState, startMsOf, stateOf } from '../workloads/pod-start.ts';
+import { type PodStop, stopOf } from '../workloads/pod-stop.ts';
 import { cannotStart, isReady, troubleOf } from '../workloads/pod-trouble.ts';
-import { podsOnNode } from '../workloads/pods.ts';
+import { controllerOf, podsOnNodes } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { type BudgetVerdict, readBudgets } from './budgets.ts';
-import { planDrain } from './drain-plan.ts';
+import { bypassesCordon, planDrain } from './drain-plan.ts';
 import { holdsStorage } from './drain-risks.ts';
 import { type Replicas, readReplicas } from './replicas.ts';
 import { type LastCopies, readLastCopies } from './storage-health.ts';
@@ -18,23 +26,26 @@ import { createTieReader, type TieReader } from './ties.ts';
 import { type PodVolume, readVolumes } from './volumes.ts';
 
 /** A pod on a node that is to be drained, and what stopping it means for its workload. */
-export interface PodAtStake extends Omit<BudgetVerdict, 'kind'> {
+export interface PodAtStake extends Omit<BudgetVerdict, 'kind'>, PodStop {
   /** `namespace/name` */
   readonly pod: string;
   readonly node: string;
-  /** `namespace/Kind/name`. A terminating or finished pod stands for itself. */
+  /** `namespace/Kind/name` */
   readonly owner: string;
   readonly state: PodState;
   /** No other node would run it. That is also true of a pod without a controller. */
   readonly isTied: boolean;
+  readonly bypassesCordon?: boolean;
+  /** Another pod on this node owns it, and takes it along when it leaves. */
+  readonly followsOwner?: boolean;
   /** How long it took to become ready. */
   readonly startMs: number;
   /** Set if stopping the pod would lose the workload, a replica or a volume. */
   readonly cannotReturn?: NoComeback | undefined;
   readonly servesVolumes: boolean;
-  readonly budget: BudgetVerdict['kind'];
+  readonly budget?: BudgetVerdict['kind'];
   /** Set for a storage daemon whose budget protects the only copy of some volumes. */
-  readonly lastCopies: LastCopies | undefined;
+  readonly lastCopies?: LastCopies | undefined;
   /** Set if it may have to stay, and its volume would then keep a storage daemon's budget in place. */
   readonly holdsDaemon?:
     | {
@@ -43,7 +54,7 @@ export interface PodAtStake extends Omit<BudgetVerdict, 'kind'> {
       }
     | undefined;
   /** Absent unless a controller keeps the pod running. */
-  readonly replicas: Replicas | undefined;
+  readonly replicas?: Replicas | undefined;
   readonly product: Traits;
 }
 
@@ -59,10 +70,16 @@ export interface StakeCache {
 export interface StakeOptions {
   /** In ms since the epoch. */
   readonly now: number;
+  /** How far the cluster's clock is ahead of `now`. */
+  readonly clockAheadMs?: number;
   /** An evicted pod cannot start elsewhere. */
   readonly isOnlyNode?: boolean;
   /** Set during a drain: the workloads whose new pods find no node. Their other pods would find none either. */
   readonly unplaced?: readonly string[] | undefined;
+  /** The workloads that found no other node in an earlier drain. */
+  readonly tied?: readonly string[] | undefined;
+  /** See `BudgetOptions`. */
+  readonly asksEveryPod?: boolean;
   readonly cache?: StakeCache;
   readonly membersIn?: MemberReader;
 }
@@ -77,28 +94,46 @@ export async function readPodsAtStake(
   nodes: readonly string[],
   options: StakeOptions,
 ): Promise<PodAtStake[]> {
-  const { now, isOnlyNode = false, unplaced, membersIn = createMemberReader(client) } = options;
+  return examinePods(client, await podsOnNodes(client, nodes), options);
+}
+
+/** Like `readPodsAtStake`, for a caller that has listed the pods of those nodes. */
+export async function examinePods(
+  client: KubeClient,
+  all: readonly PodObject[],
+  options: StakeOptions,
+): Promise<PodAtStake[]> {
+  const { now, clockAheadMs = 0, isOnlyNode = false, asksEveryPod, unplaced, tied } = options;
+  const { membersIn = createMemberReader(client) } = options;
   const { comebacks, volumes, evictable }: StakeCache = options.cache ?? { comebacks: new Map(), volumes: new Map() };
-  const all = (await Promise.all(nodes.map((node) => podsOnNode(client, node)))).flat();
   const evicted = new Set(planDrain(all).evict.map(({ uid }) => uid));
   const pods = all.filter((pod) => evicted.has(pod.metadata.uid));
   if (pods.length === 0) return [];
   const tieOf = createTieReader(client, membersIn, volumes);
-  const ask = await readBudgets(client, { isOnlyNode, membersIn, isTied: tieOf, evictable });
+  const ask = await readBudgets(client, { isOnlyNode, membersIn, isTied: tieOf, asksEveryPod, evictable });
   const guards = pods.filter((pod) => productOf(pod).guardsVolumesOf);
   const verdicts = new Map<PodObject, Promise<BudgetVerdict>>();
   const counted = new Map<string, Replicas>();
 
+  function followsOwner(pod: PodObject): boolean {
+    const { kind, uid } = controllerOf(pod) ?? {};
+    const isOwner = ({ metadata, spec }: PodObject): boolean =>
+      metadata.uid === uid && spec.nodeName === pod.spec.nodeName;
+    return kind === 'Pod' && pods.some(isOwner);
+  }
+
   function verdictOf(pod: PodObject): Promise<BudgetVerdict> {
     const state = stateOf(pod, now);
-    const mayLeave = state !== 'terminating' && (state !== 'down' || productOf(pod).servesVolumes);
+    const mayLeave =
+      state !== 'terminating' && ((state !== 'down' && !followsOwner(pod)) || productOf(pod).servesVolumes);
     const verdict = verdicts.get(pod) ?? (mayLeave ? ask(pod) : Promise.resolve(NOT_ASKED));
     verdicts.set(pod, verdict);
     return verdict;
   }
 
   function tiesIn(group: Members): TieReader {
-    return async (pod) => unplaced?.includes(group.owner) || group.kind === 'Pod' || (await tieOf(pod));
+    const isKnown = unplaced?.includes(group.owner) || tied?.includes(group.owner) || group.kind === 'Pod';
+    return async (pod) => isKnown || (await tieOf(pod));
   }
 
   async function replicasOf(group: Members, node: string): Promise<Replicas> {
@@ -127,15 +162,15 @@ export async function readPodsAtStake(
     const ready = group.pods.filter((each) => isReady(each, now));
     const isLast =
       ready.at(-1)?.metadata.uid === pod.metadata.uid && ready.every(({ metadata }) => evicted.has(metadata.uid));
-    const isReplaced = group.kind !== 'Pod' && group.kind !== 'Job';
-    const found = isReplaced && (isLast || holdsStorage(pod)) ? await comebackOf(pod, group) : undefined;
+    const found = isReplaced(group) && (isLast || holdsStorage(pod)) ? await comebackOf(pod, group) : undefined;
     const lost = isLast || found?.kind === 'claim' ? found : undefined;
     const cannotReturn =
       lost ?? (await earlierPodHolds(client, pod, group, { now, isDraining: unplaced !== undefined }));
     const isDown = stateOf(pod, now) === 'down';
-    const mayStay = isDown || ((await verdictOf(pod)).kind ?? found ?? cannotReturn) !== undefined;
+    const { kind, refusal } = await verdictOf(pod);
+    const mayStay = isDown || (kind ?? refusal ?? found ?? cannotReturn) !== undefined;
     const isHolding = mayStay && (await holdsDaemon(pod));
-    return { cannotReturn, holdsDaemon: isHolding ? { loss: lossOf(isReplaced || isDown, found) } : undefined };
+    return { cannotReturn, holdsDaemon: isHolding ? { loss: lossOf(isReplaced(group) || isDown, found) } : undefined };
   }
 
   async function stakeOf(pod: PodObject, group: Members | undefined): Promise<PodAtStake> {
@@ -147,10 +182,13 @@ export async function readPodsAtStake(
     return {
       pod: `${namespace}/${name}`,
       node,
-      owner: group?.owner ?? `${namespace}/Pod/${name}`,
+      owner: group?.owner ?? formerOwner(pod, await membersIn(namespace)),
       state: stateOf(pod, now),
       isTied: group !== undefined && (await tiesIn(group)(pod)),
+      bypassesCordon: bypassesCordon(pod),
+      followsOwner: followsOwner(pod),
       startMs: startMsOf(pod),
+      ...stopOf(pod, now + clockAheadMs),
       ...(group && (await lossesOf(pod, group))),
       servesVolumes: product.servesVolumes === true,
       budget: lastCopies?.areKept ? 'impossible' : kind,

@@ -76,6 +76,8 @@ export interface Outage {
   readonly text: string;
   /** How many more pods must become ready. */
   readonly missing: number;
+  /** A container of its new pod has run, so the pod was created, placed and given its volumes. */
+  readonly hasRun?: true;
 }
 
 /** Options for `readOutages`. */
@@ -124,7 +126,18 @@ function explain(
   if (pod === undefined) return { owner, missing, state: 'starting', text: `${count}it has no new pod` };
   const trouble = troubleAt(pod, now);
   const state = trouble?.kind === 'unschedulable' ? 'unplaced' : cannotStart(pod) ? 'broken' : 'starting';
-  return { owner, missing, state, text: `${count}its pod ${pod.metadata.name} ${trouble?.text}` };
+  return {
+    owner,
+    missing,
+    state,
+    text: `${count}its pod ${pod.metadata.name} ${trouble?.text}`,
+    ...(hasRun(pod) && { hasRun: true }),
+  };
+}
+
+function hasRun({ status }: PodObject): boolean {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return containers.some(({ state, restartCount = 0 }) => state?.running !== undefined || restartCount > 0);
 }
 
 /** How many pods a workload should have now: 0 if it was deleted, and Infinity if its kind does not say. */

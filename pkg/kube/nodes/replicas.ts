@@ -19,8 +19,6 @@ export interface Replicas {
   readonly unreadySince: number | undefined;
   /** When the latest of its starting pods was created. */
   readonly startingSince: number | undefined;
-  /** How many of its pods are on other nodes, and not ready. */
-  readonly unreadyElsewhere: number;
   /** Those on the node. */
   readonly here: readonly { readonly isReady: boolean; readonly isTied: boolean }[];
 }
@@ -44,7 +42,6 @@ export async function readReplicas(
     isStateful,
     unreadySince: latest(troubles),
     startingSince: latest(starting.flatMap(({ metadata }) => parseTime(metadata.creationTimestamp) ?? [])),
-    unreadyElsewhere: pods.filter((pod) => (pod.spec.nodeName ?? node) !== node && !isReady(pod, now)).length,
     here: await Promise.all(pods.filter(({ spec }) => spec.nodeName === node).map(placeOf)),
   };
 }

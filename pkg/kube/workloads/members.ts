@@ -1,7 +1,8 @@
 import type { PodObject } from '../objects.ts';
 import type { KubeClient } from '../transport/client.ts';
 import { createTurns } from '../transport/turns.ts';
-import { groupPodOwners, type OwnerKind } from './owners.ts';
+import { groupPodOwners, type OwnerKind, ownerOf } from './owners.ts';
+import { controllerOf } from './pods.ts';
 
 /** A workload and its pods, apart from those that have finished or are terminating. */
 export interface Members {
@@ -43,7 +44,21 @@ async function listMembers(client: KubeClient, namespace: string): Promise<Membe
   }));
 }
 
-/** Whether a controller keeps these pods running. It does not for a bare pod, or for one that runs to completion. */
-export function isKeptRunning({ kind, pods }: Members): boolean {
-  return kind !== 'Pod' && kind !== 'Job' && pods.some(({ spec }) => (spec.restartPolicy ?? 'Always') === 'Always');
+/** The workload of a pod that is no longer among its members, because it has finished or is terminating. */
+export function formerOwner(pod: PodObject, workloads: readonly Members[]): string {
+  const controller = controllerOf(pod);
+  const { owner, name } = ownerOf({ name: pod.metadata.name, owner: controller }, new Map());
+  // A ReplicaSet replaces a pod at once, and the new pod shows their Deployment.
+  const isSibling = (each: PodObject): boolean => owner === 'ReplicaSet' && controllerOf(each)?.uid === controller?.uid;
+  return workloads.find(({ pods }) => pods.some(isSibling))?.owner ?? `${pod.metadata.namespace}/${owner}/${name}`;
+}
+
+/** Whether a controller replaces these pods. None does for a bare pod, a Job, or the helper of another pod. */
+export function isReplaced({ kind, pods }: Members): boolean {
+  return kind !== 'Pod' && kind !== 'Job' && !pods.some((pod) => controllerOf(pod)?.kind === 'Pod');
+}
+
+/** Whether a controller keeps these pods running. It does not for those that run to completion. */
+export function isKeptRunning(group: Members): boolean {
+  return isReplaced(group) && group.pods.some(({ spec }) => (spec.restartPolicy ?? 'Always') === 'Always');
 }

@@ -209,7 +209,11 @@ function group(pods: readonly PodSummary[], replicaSets: ReadonlyMap<string, str
     });
 }
 
-function ownerOf(pod: PodSummary, replicaSets: ReadonlyMap<string, string>): { owner: OwnerKind; name: string } {
+/** The kind and name of a pod's workload. `replicaSets` has the Deployment of each ReplicaSet, by UID. */
+export function ownerOf(
+  pod: Pick<PodSummary, 'name' | 'owner'>,
+  replicaSets: ReadonlyMap<string, string>,
+): { owner: OwnerKind; name: string } {
   const { owner } = pod;
   if (owner === undefined) return { owner: 'Pod', name: pod.name };
   if (owner.kind === 'ReplicaSet' && isApps(owner.apiVersion)) {

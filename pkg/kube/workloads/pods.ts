@@ -99,3 +99,8 @@ export function mountedSecrets(pod: PodObject): readonly string[] {
   ]);
   return names.filter((name) => name !== undefined);
 }
+
+/** The pods of several nodes. */
+export async function podsOnNodes(client: KubeClient, nodes: readonly string[]): Promise<PodObject[]> {
+  return (await Promise.all(nodes.map((node) => podsOnNode(client, node)))).flat();
+}

@@ -33,10 +33,18 @@ export function decisions(state: State, model: Model): readonly Decision[] {
   if (state.stage === STAGE.Done) return state.released ? [] : [decide(DOING.complete)];
   const noted = state.machines.findIndex(({ note }) => note !== NOTE.none);
   if (noted >= 0) return isQuiet(state, noted, model) ? [decide(DOING.forget, noted)] : [];
-  if (state.marker !== NOBODY && model.rules.oneAtATime) return rebooting(state, model);
-  // A drain that stalls, or that anything blocks, gives its node back.
-  const stalled = state.draining === NOBODY ? [] : [{ ...decide(DOING.release, state.draining), isFault: true }];
-  return [...ofStage(state, model), ...stalled];
+  if (state.marker !== NOBODY && model.rules.oneAtATime) return [...rebooting(state, model), ...rebooted(state)];
+  // A drain that stalls, or that anything blocks, gives its node back. A block also ends a cordon that landed late.
+  const held =
+    state.draining === NOBODY ? state.machines.findIndex(({ cordon }) => cordon !== CORDON.open) : state.draining;
+  return [...ofStage(state, model), ...(held < 0 ? [] : [{ ...decide(DOING.release, held), isFault: true }])];
+}
+
+/** A node that is up in a new boot may be released while its reboot is still pending, whatever the others do. */
+function rebooted(state: State): readonly Decision[] {
+  const machine = machineAt(state, state.marker);
+  const isHeld = state.draining === state.marker || machine.cordon !== CORDON.open;
+  return isHeld && !state.markerHere && isKnown(machine) ? [decide(DOING.release, state.marker)] : [];
 }
 
 function decide(doing: State['doing'], target: number = NOBODY): Decision {

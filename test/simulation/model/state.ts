@@ -95,7 +95,7 @@ export const DOING = {
   retry: 6,
   /** Uncordons a node that has rebooted, and clears the pending reboot from the status. */
   back: 7,
-  /** Uncordons a node that was being drained and no longer needs a reboot. */
+  /** Uncordons a node whose drain has ended, and leaves any pending reboot in the status. */
   release: 8,
   /** Uncordons any node that is still cordoned at the end. */
   leftover: 9,

@@ -1,7 +1,7 @@
 import type { Context } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { someNames } from '../../names.ts';
-import { CALL_DEADLINE_MS } from '../../quiescence.ts';
+import { takeoverLeftMs } from '../../quiescence.ts';
 import { allRefused, withCheckLimits } from '../../refusals.ts';
 import { shownName } from '../../workloads/names.ts';
 import { apidFailures } from './apid-restarted.ts';
@@ -19,9 +19,10 @@ export function oldCredentialsRefused(context: Context): Decision | undefined {
  * After taking over from another Ichor process in this stage, waits until that process can no longer be writing
  * kube-root-ca.crt. Its writes must end before the operation does.
  */
-export function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
-  const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');
-  const left = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
+export function quiet(context: Context): Decision | undefined {
+  const { observation, status } = context;
+  const hasTakenOver = observation.watchedSince > Date.parse(status.stageStartedAt ?? '');
+  const left = takeoverLeftMs(context);
   if (status.rootCaBundle === undefined || !hasTakenOver || left <= 0) return undefined;
   const message = 'waiting until writes by the previous process can no longer take effect';
   return waitOut({ reason: 'NotQuiescent', message }, left);

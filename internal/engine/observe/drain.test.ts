@@ -1,0 +1,223 @@
+import { describe, expect, it } from 'vitest';
+import { RESUMED_ANNOTATION } from '../../../api/v1alpha1/nodes.ts';
+import { budgetFor, clientOf, replicasOf } from '../../../test/builders/replicas.ts';
+import { ago } from '../../../test/builders/rotation.ts';
+import { decideReboot } from '../../../test/support/next-reboot.ts';
+
+const ON_CP1 = { nodeSelector: { host: 'cp1' } };
+const SKIP = { spec: { skipWorkloads: ['default/db'] } };
+const GUARDED = { labels: { guarded: 'yes' } };
+const DNS = replicasOf('dns', 'R1', { spec: ON_CP1 });
+
+const db = (layout, options) => replicasOf('db', layout, options);
+
+/** Changes the first pod of a workload. */
+function altered({ pods: [pod, ...others], ...rest }, { metadata = {}, status = {} }) {
+  const first = { ...pod, metadata: { ...pod.metadata, ...metadata }, status: { ...pod.status, ...status } };
+  return { ...rest, pods: [first, ...others] };
+}
+
+const terminating = (workload, seconds, grace) =>
+  altered(workload, { metadata: { deletionTimestamp: ago(seconds - grace), deletionGracePeriodSeconds: grace } });
+
+/** A drain of cp1 that keeps its status from one step to the next. */
+function aDrain(options = {}) {
+  const drain = {
+    status: { ...options.status },
+    last: undefined,
+    /** Decides until a step is more than a status update, and returns it with the pods that it evicts. */
+    async step(parts, more = {}) {
+      const decision = await decideReboot(clientOf(...parts), 'cp1', { ...options, ...more, status: drain.status });
+      const { kind, effect, mark, after } = decision;
+      Object.assign(drain, { last: decision, status: { ...drain.status, ...mark, ...after } });
+      if (effect?.kind === 'update-status') return drain.step(parts, more);
+      if (effect?.kind !== 'drain') return effect?.kind ?? kind;
+      const names = parts
+        .flatMap(({ pods = [] }) => pods)
+        .flatMap(({ metadata, spec }) => (spec.nodeName === 'cp1' ? metadata.name : []));
+      return `evict ${names.filter((name) => !effect.spare?.includes(`default/${name}`)).join(' ')}`;
+    },
+    async steps(count, parts, more = {}) {
+      const steps = [];
+      while (steps.length < count) steps.push(await drain.step(parts, more));
+      return steps;
+    },
+    pass(seconds) {
+      for (const field of ['drainStartedAt', 'drainProgressAt', 'drainTriedAt'].filter((each) => drain.status[each]))
+        drain.status[field] = new Date(Date.parse(drain.status[field]) - seconds * 1_000).toISOString();
+    },
+  };
+  return drain;
+}
+
+describe('a pod that stops', () => {
+  const slow = db('R1', { spec: { ...ON_CP1, terminationGracePeriodSeconds: 450 } });
+
+  it('slowly leaves before the other tied pods, and gets its grace period', async () => {
+    const drain = aDrain();
+    expect(await drain.steps(2, [slow, DNS])).toEqual(['cordon', 'evict db-0']);
+    drain.pass(440);
+    expect(await drain.step([terminating(slow, 440, 450), DNS])).toBe('wait');
+    expect(await drain.step([db('p'), DNS])).toBe('evict dns-0');
+    expect(drain.status.downForReboot).toEqual(['default/StatefulSet/db', 'default/StatefulSet/dns']);
+  });
+
+  it('within the timeout leaves together with them', async () => {
+    expect(await aDrain({ spec: { drainTimeoutSeconds: 450 } }).steps(2, [slow, DNS])).toContain('evict db-0 dns-0');
+  });
+
+  it.each([
+    [89, 30, {}, 'wait'],
+    [90, 30, {}, 'reboot'],
+    [3_599, 9_000, {}, 'wait'],
+    [3_599, 9_000, SKIP, 'wait'],
+    [3_600, 9_000, {}, 'uncordon'],
+    [3_600, 9_000, SKIP, 'reboot'],
+    [3_600, 9_000, { spec: { drainTimeoutSeconds: 7_200 } }, 'wait'],
+  ])('after %d s of a grace period of %d s, with %j, leads to: %s', async (seconds, grace, options, step) => {
+    const drain = aDrain(options);
+    await drain.steps(2, [db('R1')]);
+    drain.pass(seconds);
+    expect(await drain.step([terminating(db('R1'), seconds, grace)])).toBe(step);
+  });
+
+  it('never is awaited only after the reboot, also in a later attempt', async () => {
+    const [drain, stuck] = [aDrain(), terminating(db('R1'), 100, 30)];
+    await drain.steps(2, [db('R1'), DNS]);
+    expect(await drain.step([stuck, DNS], { spec: { paused: true } })).toBe('uncordon');
+    expect(await drain.steps(2, [stuck, DNS])).toEqual(['cordon', 'evict dns-0']);
+    expect(drain.status.readyBefore).toContainEqual({ owner: 'default/StatefulSet/db', ready: 1 });
+  });
+
+  it('never does not excuse the eviction of a second replica of three', async () => {
+    const drain = aDrain();
+    await drain.steps(2, [db('R1 R1 R2')]);
+    expect(await drain.step([terminating(db('R1 R1 R2'), 100, 30)])).toBe('wait');
+  });
+});
+
+describe('progress', () => {
+  it('is not a refused eviction', async () => {
+    const drain = aDrain();
+    await drain.steps(2, [db('R1', GUARDED)]);
+    drain.pass(200);
+    expect(await drain.step([db('R1', GUARDED)])).toBe('evict db-0');
+    drain.pass(101);
+    expect(await drain.steps(2, [db('R1', GUARDED)])).toEqual(['evict db-0', 'uncordon']);
+    expect(drain.status.drainStall.message).toBe('default/db-0 is held by the API server (denied)');
+  });
+
+  it('is a pod that ends although its eviction was refused, as that of a migrated VM does', async () => {
+    const vms = (layout) => db(layout, { ...GUARDED, spec: { restartPolicy: 'Never' } });
+    const drain = aDrain();
+    await drain.steps(2, [vms('R1 R1')]);
+    drain.pass(301);
+    expect(await drain.steps(2, [vms('F1 R1')])).toEqual(['evict db-1', 'evict db-1']);
+  });
+});
+
+describe('attempts', () => {
+  const healthy = [db('R1 R1'), budgetFor({ name: 'db' }, 1, 2), DNS];
+  const full = healthy.with(0, db('p R1'));
+
+  async function stall(drain, before, during) {
+    expect(await drain.steps(2, before)).toEqual(['cordon', 'evict db-0']);
+    expect(await drain.step(during)).toBe('wait');
+    drain.pass(301);
+    expect(await drain.step(during)).toBe('uncordon');
+  }
+
+  it('the second waits for a workload that has not come back', async () => {
+    const drain = aDrain();
+    await stall(drain, [db('R1'), DNS], [db('u2'), DNS]);
+    expect(await drain.step([db('u2'), DNS])).toBe('blocked');
+    expect(drain.last.message).toContain('db-0 is not ready');
+    expect(drain.last.remedies.flatMap(({ args }) => args?.slice(2).join(' ') ?? [])).toEqual([
+      '--skip-workload default/StatefulSet/db',
+      '',
+      '--drain-timeout 15m',
+    ]);
+    expect(await drain.step([db('R2'), DNS])).toBe('cordon');
+  });
+
+  it.each([{ generation: 2 }, { annotations: { [RESUMED_ANNOTATION]: ago(0) } }])(
+    'end after two, whatever their causes, until the owner acts: %j',
+    async (metadata) => {
+      const drain = aDrain();
+      await stall(drain, [db('R1'), DNS], [db('u2'), DNS]);
+      await stall(drain, healthy, full);
+      expect(await drain.step([db('R2 R3'), DNS])).toBe('blocked');
+      expect(drain.last.message).toMatch(/twice.*db-1 is held by PodDisruptionBudget db.*db-0 cannot be scheduled/);
+      expect(await drain.step(healthy, { metadata })).toBe('cordon');
+      expect(drain.status.drainAttempts).toMatchObject([{ count: 1 }]);
+    },
+  );
+
+  it('include a cordon that someone else has removed, but not a request that failed', async () => {
+    const open = { cordon: { cordoned: false, cordonedByUs: false } };
+    const drain = aDrain(open);
+    await drain.step([DNS]);
+    drain.status.drainProgressAt = undefined;
+    expect(await drain.steps(3, [DNS])).toEqual(['cordon', 'cordon', 'blocked']);
+  });
+
+  it.each([
+    [undefined, 'cordon'],
+    [true, 'blocked'],
+  ])('continue from a stall of 0.9.0 (repeated: %s)', async (isRepeated, step) => {
+    const drainStall = { machine: 'cp1', message: '', causes: ['default/db-0'], generation: 1, releasedAt: ago(9) };
+    const drain = aDrain({ status: { drainStall: { ...drainStall, isRepeated } } });
+    expect(await drain.step([DNS])).toBe(step);
+    expect(drain.status.drainAttempts?.[0].count).toBe(isRepeated ? undefined : 2);
+  });
+});
+
+describe('a workload whose only pod finds no other node', () => {
+  const web = (state) => altered(replicasOf('web', 's2'), { status: { containerStatuses: [{ state }] } });
+
+  it.each([
+    ['runs', web({ running: {} }), 'evict dns-0'],
+    ['cannot pull its image', web({ waiting: { reason: 'ErrImagePull' } }), 'wait'],
+    ['cannot be created', replicasOf('web', '-'), 'wait'],
+  ])('beside an unready replacement that %s', async (_what, moved, step) => {
+    const drain = aDrain();
+    await drain.steps(2, [db('R1'), replicasOf('web', 'R1'), DNS]);
+    expect(await drain.step([db('p'), replicasOf('web', 'R1'), DNS])).toBe('evict web-0');
+    expect(await drain.step([db('p'), moved, DNS])).toBe(step);
+
+    const later = aDrain({ status: { tiedWorkloads: drain.status.tiedWorkloads } });
+    expect(await later.steps(2, [db('R1'), replicasOf('web', 'R1')])).toEqual(['cordon', 'evict web-0']);
+  });
+});
+
+it.each(['R1 R2 u3', 'R1 R2 p', 'R1 R2 -'])(
+  'no tied pod stops once a replica elsewhere has failed: %s',
+  async (layout) => {
+    const drain = aDrain();
+    await drain.step([db('R1 R2 R3', { spec: ON_CP1 }), DNS]);
+    expect(await drain.step([db(layout, { spec: ON_CP1 }), DNS])).toBe('wait');
+    expect(drain.last.message).toContain('would take the majority');
+  },
+);
+
+it("a skip passes a webhook's refusal", async () => {
+  expect(await aDrain(SKIP).steps(2, [db('R1', GUARDED)])).toEqual(['cordon', 'reboot']);
+});
+
+it('a pod that another pod owns neither holds its owner nor is awaited', async () => {
+  const vm = db('R1', { spec: ON_CP1 });
+  const owner = { apiVersion: 'v1', kind: 'Pod', name: 'db-0', uid: vm.pods[0].metadata.uid };
+  const drain = aDrain();
+  expect(await drain.steps(2, [vm, replicasOf('disk', 'R1', { ...GUARDED, owner })])).toEqual(['cordon', 'evict db-0']);
+  expect(drain.status.readyBefore).toHaveLength(1);
+});
+
+it.each([
+  ['a tied pod', ON_CP1, {}, 'blocked'],
+  ['a skipped one', ON_CP1, SKIP, 'evict db-0'],
+  ['one that tolerates it', { ...ON_CP1, tolerations: [{ operator: 'Exists' }] }, {}, 'evict db-0'],
+  ['a pod that can move', {}, {}, 'evict db-0'],
+])("under the owner's cordon, %s", async (_what, spec, options, step) => {
+  const cordon = { cordoned: true, cordonedByUs: false };
+  expect(await aDrain({ ...options, cordon }).step([db('R1', { spec })])).toBe(step);
+});
