@@ -35,6 +35,12 @@ export function notes(rank: Rank, ...drafts: readonly Draft[]): Note[] {
   });
 }
 
+/** Rewords a note about reboots for a plan that expects none. Only a risk remains a warning. */
+export function ifRebooted(note: Note): Note {
+  const text = `Only if a node has to reboot: ${note.text}`;
+  return { ...note, text, rank: note.rank === 'risk' ? 'risk' : 'background' };
+}
+
 /** Each note once, the most important first. */
 export function ranked(all: readonly Note[]): Note[] {
   const unique = [...new Map(all.map((note) => [note.text, note])).values()];

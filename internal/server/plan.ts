@@ -111,7 +111,7 @@ export function staleCopyNotes(copy: StaleCopy): Note[] {
 
 /** A plan as the API shows it. */
 export function planResponse(
-  { value, blocked, workloads, spec, observation }: RotationPlan,
+  { value, blocked, workloads, spec, observation, estimate }: RotationPlan,
   more: readonly Note[],
   selection: readonly string[],
 ): PlanOperationResponse {
@@ -124,7 +124,6 @@ export function planResponse(
   const isAlone = nodes.filter(({ role }) => role === 'controlplane').length === 1;
   const all = ranked([
     ...value.notes,
-    ...notes('background', keys && 'The expected duration excludes rewriting objects and restarting workloads.'),
     ...more,
   ]);
   return create(PlanOperationResponseSchema, {
@@ -135,7 +134,7 @@ export function planResponse(
       stages: value.stages.slice(1).map((stage) => ({
         ...stage,
         reboots: [...(value.ca?.stages.find(({ name }) => name === stage.name)?.reboots ?? [])],
-        durationSeconds: seconds(stageMs(value, stage.name)) || undefined,
+        durationSeconds: seconds(stageMs(value, stage.name) + (estimate?.restartTimes?.[stage.name] ?? 0)) || undefined,
       })),
       minReboots: reboots.atLeast,
       maxReboots: reboots.atMost,

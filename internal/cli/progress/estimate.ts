@@ -1,7 +1,9 @@
+import type { OperationStage } from '../../../api/v1alpha1/index.ts';
 import { durationsOf } from '../../rotation/ca/plan-durations.ts';
 import type { Settings } from '../../rotation/context.ts';
 import { costsOf, countOf, type PerStep, STEPS, timeOf, type Work } from '../../rotation/estimate.ts';
 import type { StorageCosts } from '../../rotation/keys/storage-work.ts';
+import type { RestartTimes } from '../../rotation/workloads/estimate.ts';
 import type { Picture } from './picture.ts';
 import { createStorageTime, type StorageTime } from './storage-time.ts';
 
@@ -25,6 +27,7 @@ export interface KnownDurations {
   readonly rereadMs?: number | undefined;
   /** What the workloads add to each reboot. */
   readonly drainMs?: number | undefined;
+  readonly restartTimes?: RestartTimes | undefined;
   readonly costs?: StorageCosts | undefined;
 }
 
@@ -34,6 +37,7 @@ export function createEstimator({
   stepDelayMs = 0,
   rereadMs = 0,
   drainMs = 0,
+  restartTimes,
   costs,
 }: KnownDurations = {}): Estimator {
   const typical = costsOf(durationsOf(rebootMs === undefined ? {} : { rebootMs }));
@@ -41,6 +45,7 @@ export function createEstimator({
   const measured: { readonly step: keyof PerStep; readonly ms: number }[] = [];
   let before: { readonly left: readonly Work[]; readonly at: number } | undefined;
   let isWaitingForPeople = false;
+  const restartsLeft = createRestartCountdown(restartTimes);
 
   function costOf(step: keyof PerStep): number {
     // Use the median, because the duration of the first step after a wait includes that wait.
@@ -66,9 +71,10 @@ export function createEstimator({
       // Scans and rewrites have rates of their own, and are no part of the next step.
       if (reason === 'Migrating' || reason === 'VerifyingKeys') before = { left, at: now };
       const storageMs = work === undefined ? 0 : storage.leftMs(work, reason === 'Migrating', now);
+      const isRestarting = reason === 'RestartingWorkloads' || reason === 'AwaitingTokens';
       isWaitingForPeople =
         isBlocked ||
-        reason === 'AwaitingTokens' ||
+        isRestarting ||
         reason === 'ProjectingRootCABundle' ||
         reason === 'AwaitingCredentials' ||
         reason === 'AwaitingClients' ||
@@ -77,7 +83,21 @@ export function createEstimator({
       // While the wait for `ca.crt` runs, the picture has its remaining time.
       const rereading = open.includes('AwaitingCredentials') && reason !== 'ProjectingRootCABundle' ? rereadMs : 0;
       const stepsMs = timeOf(left, Object.fromEntries(STEPS.map((step) => [step, costOf(step)])) as PerStep);
-      return open.length === 0 ? 0 : Math.max(LEAST_MS, stepsMs + waitMs + storageMs + rereading);
+      const restartsMs = restartsLeft(open, isRestarting && !isBlocked, now);
+      return open.length === 0 ? 0 : Math.max(LEAST_MS, stepsMs + waitMs + storageMs + rereading + restartsMs);
     },
+  };
+}
+
+/** Returns a function for the time that restarts still take in the open stages, the first of which is the current one. */
+function createRestartCountdown(
+  planned: RestartTimes = {},
+): (open: readonly OperationStage[], isRestarting: boolean, now: number) => number {
+  const left = { ...planned };
+  let running: { readonly stage: OperationStage; readonly at: number } | undefined;
+  return (open, isRestarting, now) => {
+    if (running) left[running.stage] = Math.max(0, (left[running.stage] ?? 0) - (now - running.at));
+    running = isRestarting && open[0] ? { stage: open[0], at: now } : undefined;
+    return open.reduce((sum, stage) => sum + (left[stage] ?? 0), 0);
   };
 }

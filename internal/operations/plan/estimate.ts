@@ -8,6 +8,7 @@ import {
 } from '../../rotation/keys/storage-work.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Plan } from '../../rotation/plan.ts';
+import type { RestartTimes } from '../../rotation/workloads/estimate.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 
 /** What the distance and the data add to a rotation of an empty cluster next door. */
@@ -21,6 +22,7 @@ export interface Estimate {
   readonly rereadMs?: number;
   /** What moving the workloads, and waiting for them, adds to each reboot. */
   readonly drainMs?: number;
+  readonly restartTimes?: RestartTimes;
   readonly addedMs: number;
   /** The bytes of the snapshots, the plan's included, and of the rewrites and observations. 0 without a scan. */
   readonly transferBytes: number;

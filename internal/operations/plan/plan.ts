@@ -14,7 +14,7 @@ import { targetsOf } from '../../rotation/ca/needs.ts';
 import { plannedReread } from '../../rotation/ca/plan-reread.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { newerTalosWarnings } from '../../rotation/newer-talos/warnings.ts';
-import { notes, ranked } from '../../rotation/notes.ts';
+import { ifRebooted, notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { copyNotes, type SecretCopies } from '../../rotation/owner-steps/copies.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
@@ -22,6 +22,7 @@ import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation
 import { remediesFor } from '../../rotation/remedies/index.ts';
 import { sourceNotes } from '../../rotation/source/plan.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
+import { plannedRestarts, totalOf } from '../../rotation/workloads/estimate.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import { admit } from '../admission/admit.ts';
@@ -154,6 +155,7 @@ async function planFrom(
     lastBackupAt,
     rereadMs,
     drainMs,
+    restartTimes,
     ...rest
   } = await findingsFor(facts, {
     plan,
@@ -168,7 +170,8 @@ async function planFrom(
     ...ofLink,
     rereadMs,
     drainMs,
-    addedMs: ofLink.addedMs + rereadMs + plan.reboots.atLeast * drainMs,
+    restartTimes,
+    addedMs: ofLink.addedMs + rereadMs + totalOf(restartTimes) + plan.reboots.atLeast * drainMs,
   };
 
   const refused = startBlocker(observation, settings) === undefined ? [] : refusedTargets(observation, settings);
@@ -209,7 +212,7 @@ interface Planned extends Pick<RotationPlan, 'observation' | 'source'> {
 }
 
 type Findings = Pick<RotationPlan, 'copies' | 'clients' | 'podsToRestart' | 'workloads'> &
-  Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> & { readonly rereadMs: number; readonly drainMs: number };
+  Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> & Required<Pick<Estimate, 'rereadMs' | 'drainMs' | 'restartTimes'>>;
 
 /** The notes of a plan, and what Ichor reads for them beyond the observation. */
 async function findingsFor(
@@ -234,7 +237,8 @@ async function findingsFor(
     listed.length > 0
       ? await planWorkloads(view, observation, plan.targets, stale, dependents.groups)
       : { workloads: [], notes: [] };
-  const reread = plannedReread(operation, settings, plan.ca, workloads);
+  const rounds = plannedRestarts(operation.spec, settings, plan, workloads);
+  const reread = plannedReread(operation, settings, plan.ca, workloads, rounds.times.Accepting);
 
   // Detect machines that may boot slowly. A hidden STATE partition means Talos is on a disk, not in a container.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
@@ -256,8 +260,9 @@ async function findingsFor(
     ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
-    ...(drains?.notes ?? []),
+    ...(drains?.notes ?? []).map((note) => (plan.reboots.atLeast > 0 ? note : ifRebooted(note))),
     ...restarts,
+    ...rounds.notes,
     ...reread.notes,
     ...dependents.notes,
     ...(copies ? copyNotes(copies) : []),
@@ -269,6 +274,7 @@ async function findingsFor(
     notes: ranked(found),
     lastBackupAt,
     rereadMs: reread.addedMs,
+    restartTimes: rounds.times,
     drainMs: drains?.drainMs ?? 0,
     copies,
     clients,

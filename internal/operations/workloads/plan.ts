@@ -9,18 +9,19 @@ import {
   scanWorkloads,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
+import { rolloutBatches } from '../../../pkg/kube/workloads/placement.ts';
 import { createLimiter } from '../../engine/reach/limit.ts';
 import { firstRestartStep } from '../../engine/workloads/evictions.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { checkStep } from '../../engine/workloads/precautions.ts';
 import type { Subject } from '../../engine/workloads/subject.ts';
-import { surveyOf } from '../../engine/workloads/survey.ts';
+import { Survey, surveyOf } from '../../engine/workloads/survey.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
 import { reporterWarning } from '../../rotation/reboot/reporters.ts';
 import { isRestartedBy } from '../../rotation/workloads/model.ts';
 import { type PlannedWorkload, restartNotes } from '../../rotation/workloads/plan.ts';
-import { verdictOf } from '../../rotation/workloads/verdict.ts';
+import { isUnaffected, verdictOf } from '../../rotation/workloads/verdict.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 type Policy = OperationSpec['restartWorkloads'];
@@ -45,13 +46,24 @@ export async function planWorkloads(
   const survey = surveyOf(view.session);
   // For a new key alone, the survey reads the roles only under `Needed`. A leak response does not wait for them.
   const asksRoles = change === 'key' && !spec.rotation?.compromised;
-  const surveyed = asksRoles ? { ...operation, spec: { ...spec, restartWorkloads: 'Needed' as const } } : operation;
+  const asNeeded = { ...operation, spec: { ...spec, restartWorkloads: 'Needed' as const } };
+  const surveyed = asksRoles ? asNeeded : operation;
   try {
     const planes = await view.controlPlanes();
     const workloads = await view.session.anyKube(planes, async (client) => {
       const all = groups.length === stale.length ? groups : await groupPodOwners(client, {}, () => true);
       const factsOf = await survey.read(client, { operation: surveyed, now, planes, change }, all);
-      const facts = new Map(all.map((group) => [ownerText(group), factsOf(group)]));
+      // A survey without a session skips the logs. The roles alone decide no verdict, but bound what `Needed` saves.
+      const sparingOf =
+        spec.rotation?.compromised && spec.restartWorkloads === 'Rolling'
+          ? await new Survey().read(client, { operation: asNeeded, now, change }, all).catch(() => factsOf)
+          : factsOf;
+      const facts = new Map(
+        all.map((group) => [
+          ownerText(group),
+          { ...factsOf(group), startMs: meanStartMs(group), mayBeSpared: isUnaffected(sparingOf(group)) },
+        ]),
+      );
       const known = stale.map((each) => ({ ...each, ...facts.get(each.owner) }));
       return inspect(client, spec.restartWorkloads, known, { now, operation, leavesUnready: !changesRootCa });
     });
@@ -72,6 +84,10 @@ export async function planWorkloads(
       notes: notes('check', `Cannot check whether workloads can be restarted: ${messageOf(error)}`),
     };
   }
+}
+
+function meanStartMs({ traits }: PodGroup): number {
+  return traits.reduce((sum, { startMs = 0 }) => sum + startMs / traits.length, 0);
 }
 
 /** The result of a dry run for one workload. */
@@ -136,7 +152,8 @@ async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]):
   if (heldBy !== undefined) return { heldBy };
   if (restart !== undefined) return { heldBy: `its last rollout is unfinished: ${restart.message}` };
   const checked = await checkStep(subject, evict, budgets);
-  if (checked.heldBy !== undefined || !evict?.why) return checked;
+  if (checked.heldBy !== undefined) return checked;
+  if (!evict?.why) return { ...checked, batches: rolloutBatches(subject.name.kind, subject.object) };
   // The first eviction may be that of a Pending pod, but the only ready one has its turn too.
   const hasOneReady = subject.object.status?.availableReplicas === 1;
   return { ...checked, ...(hasOneReady && { goesDown: true }), evictedBecause: evict.why };

@@ -12,7 +12,7 @@ import type { TokenHolder, TokenNode } from './observation.ts';
 const RENEWAL_MS = 60_000;
 
 /** How long after a renewal the logs get to show that a workload has given up its old token. */
-const EVIDENCE_MS = 180_000;
+export const EVIDENCE_MS = 180_000;
 
 /** The share of the nodes whose kubelets restart at once, after the first. */
 const SHARE_AT_ONCE = 0.1;

@@ -17,6 +17,12 @@ export interface WorkloadEffects {
 export interface PlannedWorkload extends StaleWorkload {
   /** Why its pods are evicted in place of a rollout, in one clause. */
   readonly evictedBecause?: string;
+  /** How long its pods took to become ready, on average. */
+  readonly startMs?: number;
+  /** In how many batches a rollout replaces its pods. Without a rollout, they go one at a time. */
+  readonly batches?: number;
+  /** Whether the policy `Needed` may leave it running. */
+  readonly mayBeSpared?: boolean;
 }
 
 /** A workload as a plan shows it. */
@@ -122,7 +128,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
     ...notes(
       'interruption',
       policy === 'Needed' && { text: countsText(judged(spec, workloads)), isGeneral: true },
-      selected.length > 0 && `Ichor restarts, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
+      selected.length > 0 && `Workloads that restart, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
     ),
   ];
 }

@@ -114,7 +114,7 @@ function waitsForSystem(inOrder: readonly StaleWorkload[], next: StaleWorkload):
 /**
  * After this time, a slow restart no longer counts towards the concurrency limit, so that it does not delay the others.
  */
-const TURN_MS = 120_000;
+export const TURN_MS = 120_000;
 
 /** Whether the concurrency limit allows another restart. Only the restarts that Ichor requested count. */
 function hasRoom({ settings, observation }: Context, rolling: readonly StaleWorkload[]): boolean {

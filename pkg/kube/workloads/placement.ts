@@ -58,6 +58,19 @@ export function startsNewPodFirst(kind: WorkloadName['kind'], workload: Workload
   return kind === 'DaemonSet' && Number.parseInt(String(workload.spec.updateStrategy?.rollingUpdate?.maxSurge), 10) > 0;
 }
 
+/** In how many batches a rollout replaces a workload's pods. */
+export function rolloutBatches(kind: WorkloadName['kind'], workload: WorkloadObject): number {
+  const { strategy, updateStrategy } = workload.spec;
+  const wanted = wantedPods(kind, workload);
+  const pods = (limit: number | string = 0): number =>
+    typeof limit === 'number' ? limit : Math.ceil((Number.parseInt(limit, 10) * wanted) / 100);
+  const atOnce =
+    kind === 'Deployment'
+      ? mostUnavailable(workload) + pods(strategy?.rollingUpdate?.maxSurge ?? '25%')
+      : pods(updateStrategy?.rollingUpdate?.maxUnavailable) + pods(updateStrategy?.rollingUpdate?.maxSurge);
+  return Math.ceil(wanted / Math.max(1, atOnce));
+}
+
 /** How many pods a Deployment's rollout may stop before it has a new one. Percentages are rounded down. */
 function mostUnavailable({ spec: { strategy, replicas = 1 } }: WorkloadObject): number {
   if (strategy?.type === 'Recreate') return replicas;

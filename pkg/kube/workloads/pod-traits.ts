@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { OwnerReference, PodObject, Volume } from '../objects.ts';
 import { parseTime } from '../times.ts';
+import { startMsOf } from './pod-start.ts';
 import { controllerOf } from './pods.ts';
 
 /** What a pod's spec says about its need for a restart, and about the risk of one. */
@@ -26,6 +27,8 @@ export interface PodTraits {
   /** Since when all of its containers have been running, by its node's clock. Infinity if one is not. */
   readonly runningSince: number;
   readonly hasRestarted: boolean;
+  /** How long it took to become ready. */
+  readonly startMs?: number;
   /** When the first of its running ordinary containers started, by that clock. Infinity if none runs. */
   readonly startedAt: number;
   /** When a container that is running again last started. */
@@ -83,6 +86,7 @@ export function traitsOf(pod: PodObject, neighbour?: PodTraits): PodTraits {
     createdAt: parseTime(creationTimestamp) ?? 0,
     runningSince: starts.length === 0 ? Infinity : Math.max(...starts),
     hasRestarted: statuses.some(({ restartCount = 0 }) => restartCount > 0),
+    startMs: startMsOf(pod),
     startedAt: Math.min(...starts.slice(0, containerStatuses.length)),
     restartedAt: restarts.length === 0 ? undefined : Math.max(...restarts),
     tokenContainers: mounting.length || live.length,
