@@ -33,6 +33,8 @@ export interface LaneRun
   readonly cluster: LaneCluster;
   /** The command that starts the `ichor` under test. */
   readonly command: readonly [string, ...string[]];
+  /** Receives each progress line of a test rotation. */
+  readonly onProgress: (line: string) => void;
   /** A shell command that kills the controller. */
   readonly killController: string | undefined;
 }
@@ -53,7 +55,7 @@ export async function laneOn(
     reports,
     machines,
     readings: createReadings(machines, connections, clock),
-    ichor: createIchor({ command, selection, interrupted, onProgress: (line) => say(`  ${line}`) }),
+    ichor: createIchor({ command, selection, interrupted, onProgress: run.onProgress }),
     interrupted,
     controller: target.kind === 'controller' ? { kill } : undefined,
     clock,

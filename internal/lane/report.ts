@@ -1,6 +1,7 @@
 import type { LaneReport, StepReport } from './model.ts';
 
-const WORDS = { passed: 'passed', failed: 'FAILED', 'not-done': 'skipped', incomplete: 'incomplete' } as const;
+/** How an outcome is shown. */
+export const WORDS = { passed: 'passed', failed: 'FAILED', 'not-done': 'skipped', incomplete: 'incomplete' } as const;
 
 /** What the output and the report say about a lab. */
 export const SIMULATED = 'This is a simulated lab, so the result says nothing about real hardware.';

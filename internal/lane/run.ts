@@ -10,7 +10,7 @@ import {
   type Step,
   type StepReport,
 } from './model.ts';
-import { SIMULATED } from './report.ts';
+import { SIMULATED, WORDS } from './report.ts';
 
 /** The options for running the steps of `ichor cluster verify`. */
 export interface RunOptions {
@@ -115,7 +115,7 @@ async function runStep(step: Step, context: LaneContext): Promise<StepReport> {
     const isStopped = interrupted?.aborted === true;
     outcome = (isStopped || error instanceof NotDone) && checks.list.every((check) => check.ok) ? 'not-done' : 'failed';
     why = isStopped && error === interrupted.reason ? INTERRUPTED : messageOf(error);
-    context.say(`  ${outcome}: ${why}`);
+    context.say(`  ${WORDS[outcome]}: ${why}`);
   }
   const tookMs = Math.round(clock.monotonic() - begun);
   const { list, figures } = checks;

@@ -7,6 +7,7 @@ import {
   type PlanOperationResponse,
   PlanOperationResponseSchema,
 } from '../../proto/generated/ichor/v1/service_pb.ts';
+import type { ClusterIdentity } from '../operations/cluster-view.ts';
 import { OperationError } from '../operations/error.ts';
 import { isFreshBackup } from '../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../operations/plan/plan.ts';
@@ -114,6 +115,7 @@ export function planResponse(
   { value, blocked, workloads, spec, observation, estimate }: RotationPlan,
   more: readonly Note[],
   selection: readonly string[],
+  identity: ClusterIdentity | undefined,
 ): PlanOperationResponse {
   const { targets, nodes, reboots, keys, lastBackupAt, source } = value;
   const outages = value.outages.map(({ what, times, aboutMsEach }) => ({
@@ -122,15 +124,14 @@ export function planResponse(
     secondsEach: seconds(aboutMsEach),
   }));
   const isAlone = nodes.filter(({ role }) => role === 'controlplane').length === 1;
-  const all = ranked([
-    ...value.notes,
-    ...more,
-  ]);
+  const all = ranked([...value.notes, ...more]);
   return create(PlanOperationResponseSchema, {
     targets: [...targets],
     caTargets: targets.filter(isCaTarget),
     keyTargets: KEY_TARGETS.filter((target) => targets.includes(target)),
     plan: {
+      clusterName: identity?.name ?? '',
+      endpoint: identity?.endpoint ?? '',
       stages: value.stages.slice(1).map((stage) => ({
         ...stage,
         reboots: [...(value.ca?.stages.find(({ name }) => name === stage.name)?.reboots ?? [])],

@@ -3,6 +3,7 @@ import { isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Result, ResultSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import { staleWorkloadsGap } from '../engine/report/evidence.ts';
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
+import { headlineOf } from '../operations/report/headline.ts';
 import { secretRows } from '../operations/report/secret-rows.ts';
 import { readReaders } from '../operations/stale/bundle-readers.ts';
 import { encryptedCopiesOf } from '../operations/stale/encrypted-copies.ts';
@@ -28,8 +29,10 @@ export async function resultOf(
   if (evidence?.uid !== operation.metadata.uid) return undefined;
   // The outcomes are current, and may contradict what was recorded at completion.
   const outdated = outcomesOf(operation) && staleWorkloadsGap(operation);
+  const secrets = secretRows(evidence);
   return create(ResultSchema, {
-    secrets: secretRows(evidence),
+    secrets,
+    headline: headlineOf(secrets),
     nextSteps: [
       ...(await custodySteps({ store, selection }, operation)),
       ...(await readStepsAfterwards(store, operation)),

@@ -160,6 +160,7 @@ function lifecycle(shared: Shared) {
           ...(await call.cluster.staleCopies()).flatMap(staleCopyNotes),
         ],
         call.cluster.selection,
+        await live.view.identity().catch(() => undefined),
       );
     },
     async createOperation(request, context) {

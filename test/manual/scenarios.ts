@@ -61,7 +61,7 @@ async function firstRotation(terminal: Terminal): Promise<Outputs> {
   return {
     plan: excerpt(plan, [/^Cluster /, /^Last etcd backup/]),
     'hand-off': excerpt(started, [/^New credentials verified/, /^To complete the hand-off/]),
-    summary: excerpt(finished, [/^rotated:/]),
+    summary: excerpt(finished, [/^All nine secrets were replaced/]),
   };
 }
 
@@ -78,7 +78,12 @@ async function leak(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor cluster bundle-export --dir prod');
   await terminal.follow('ichor cluster status --dir prod --check');
   return {
-    'leak-summary': excerpt(rotated, [/^Plan:/, /./], [/^Only these nodes/, BLANK], [/^rotated:/]),
+    'leak-summary': excerpt(
+      rotated,
+      [/^Plan:/, /./],
+      [/^Only these nodes/, BLANK],
+      [/^All nine secrets were replaced/],
+    ),
   };
 }
 

@@ -59,7 +59,7 @@ describe('a leak on Talos 1.13', () => {
 
     const summary = exited(await cluster.run(`cluster rotate --only ${SEVEN.join()} --compromised ${UNATTENDED}`));
 
-    expect(summary).toMatch(/not rotated: .*etcd-encryption/);
+    expect(summary).toMatch(/Not rotated: .*etcd-encryption/);
     const before = await check();
     expect(before.code).not.toBe(0);
     expect(before.stdout + before.stderr).toMatch(/leaked etcd-encryption, service-account[\s\S]*Talos 1\.14/);

@@ -102,7 +102,7 @@ async function handOver(
     say('The hand-off is not complete. Run the same command when you are ready.');
     return undefined;
   }
-  const lines = await switchedLines(cluster);
+  const lines = await switchedLines(cluster, flag(options, 'merge'));
   const operation = await acknowledge(cluster.store, cluster.files, waiting.metadata.name);
   for (const line of lines) say(line);
   if (!ask) say(handOffLines(invocation, cluster, handOff, 'switched').join('\n'));

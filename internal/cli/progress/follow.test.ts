@@ -238,3 +238,13 @@ describe('duration', () => {
     assert.equal(duration(ms), text);
   });
 });
+
+it('counts down the planned time of the restarts only while workloads restart', () => {
+  const estimator = createEstimator({ restartTimes: { Accepting: 600_000 } });
+  const stages = [{ stage: 'Accepting', state: 'current' }];
+  const reasons = ['ProvingMachine', 'RestartingWorkloads', 'RestartingWorkloads'];
+
+  const left = reasons.map((reason, minute) => estimator.look({ stages, reason }, minute * 60_000));
+
+  assert.deepEqual(left, [600_000, 600_000, 540_000]);
+});

@@ -127,6 +127,12 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
     look(look, picture) {
       const { metadata, status } = look.operation;
       noteStanding(output, { ...status, ...picture, nodes: nodesIn(picture) });
+      // The summary takes the place of a finished display.
+      if (picture.reason === 'Completed') {
+        area.erase();
+        frame = undefined;
+        return;
+      }
       frame = {
         picture,
         subject: status.subject,

@@ -16,6 +16,8 @@ export interface LiveArea {
   draw(content: Content): void;
   /** Leaves the current rows on the screen. The next `draw` starts below them. */
   release(): void;
+  /** Removes the current rows from the screen, and releases the area. */
+  erase(): void;
 }
 
 const CSI = '\u001b[';
@@ -23,21 +25,27 @@ const CSI = '\u001b[';
 export function createLiveArea(terminal: TextSink, notices?: Notices): LiveArea {
   let drawn: Content | undefined;
   let holds: (Disposable | undefined)[] = [];
+  const heightBelow = (): number => heightOf(drawn?.below ?? '', terminal.columns);
+  const moveToTop = (): string => (drawn === undefined ? '' : `\r${CSI}${drawn.lines.length + heightBelow()}A`);
+  function release(): void {
+    for (const hold of holds.splice(0)) hold?.[Symbol.dispose]();
+    drawn = undefined;
+  }
   return {
     draw(content) {
       // A notice or the echo of Enter would move the cursor, and the next redraw would leave rows behind.
       if (drawn === undefined) holds = [notices?.hold(), terminal.muteEcho?.()];
       const { above, lines, below } = content;
-      const rowsBelow = heightOf(drawn?.below ?? '', terminal.columns);
-      const toTop = drawn === undefined ? '' : `\r${CSI}${drawn.lines.length + rowsBelow}A`;
+      const [rowsBelow, toTop] = [heightBelow(), moveToTop()];
       if (above === '' && below !== '' && drawn?.below === below && drawn.lines.length === lines.length)
         terminal.write(`${toTop}${lines.map((line) => `${CSI}2K${line}\n`).join('')}${CSI}${rowsBelow}B`);
       else terminal.write(`${toTop && `${toTop}${CSI}0J`}${above}${lines.join('\n')}\n${below}`);
       drawn = content;
     },
-    release() {
-      for (const hold of holds.splice(0)) hold?.[Symbol.dispose]();
-      drawn = undefined;
+    release,
+    erase() {
+      if (drawn !== undefined) terminal.write(`${moveToTop()}${CSI}0J`);
+      release();
     },
   };
 }

@@ -61,7 +61,6 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
       value.compromised ? addressLines(value) : [],
     ),
     ...warnings,
-    '',
     backupLine(value.lastBackupAt, observation.now, command('etcd backup now')),
   ].join('\n');
 }

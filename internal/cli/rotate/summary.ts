@@ -2,6 +2,7 @@ import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts'
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
 import { earlierResponseWarning } from '../../operations/recovery/declaration.ts';
+import { headlineOf } from '../../operations/report/headline.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
 import { COPIES_ELSEWHERE } from '../../operations/stale/stale-copies.ts';
@@ -88,7 +89,9 @@ export async function summaryOf(
     findings: assessment.findings.filter(({ kind }) => kind !== 'WorkloadFailing'),
   });
   const text = [
-    verdictLine(completion, verbose),
+    '',
+    verdictLine(secrets),
+    operationLine(completion, verbose),
     ...resultLines(secrets, verbose),
     ...(verbose ? detailLines(operation, completion) : []),
     ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
@@ -129,22 +132,36 @@ async function assessed(
   return { assessment, operation, outcomes: hasOutcomes ? assessment.workloads : undefined };
 }
 
-function verdictLine({ name, uid, tookMs }: Completion, verbose: boolean): string {
-  return `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`;
+function verdictLine(secrets: readonly SecretRow[]): string {
+  if (secrets.length === 0) return 'The rotation is complete.';
+  const isOpen = secrets.some(({ result }) => result === 'accepted');
+  return `${headlineOf(secrets)}${isOpen ? ', but an old value still works' : ''}.`;
 }
 
-/** One row for each secret. Unless `verbose`, many refused secrets share a row, as do those that were not rotated. */
+function operationLine({ name, uid, tookMs }: Completion, verbose: boolean): string {
+  return `Operation ${name}${verbose ? ` (uid ${uid})` : ''} completed${tookMs === undefined ? '' : ` in ${duration(tookMs)}`}.`;
+}
+
+/** What became of the old values. Each secret has a row if `verbose`, or if any result needs the owner's attention. */
 function resultLines(secrets: readonly SecretRow[], verbose: boolean): string[] {
-  const row = (name: string, result: SecretRow['result']): string => `  ${name.padEnd(23)}${RESULTS[result]}`;
-  const { refused = [], 'not rotated': kept = [] } = verbose ? {} : Object.groupBy(secrets, ({ result }) => result);
-  const counted = refused.length > secrets.length / 2 ? refused : [];
-  return [
-    ...(counted.length > 0 ? [row(`${counted.length} of ${secrets.length} secrets`, 'refused')] : []),
-    ...secrets
-      .filter((each) => !counted.includes(each) && !kept.includes(each))
-      .map(({ target, result }) => row(target, result)),
-    ...(kept.length > 0 ? [`  not rotated: ${kept.map(({ target }) => target).join(', ')}`] : []),
-  ];
+  const row = ({ target, result }: SecretRow): string => `  ${target.padEnd(23)}${RESULTS[result]}`;
+  if (verbose) return secrets.map(row);
+  const {
+    refused = [],
+    indirect = [],
+    'not rotated': kept = [],
+    ...open
+  } = Object.groupBy(secrets, ({ result }) => result);
+  const named = (label: string, rows: readonly SecretRow[]): string[] =>
+    rows.length === 0 ? [] : [`${label}: ${rows.map(({ target }) => target).join(', ')}.`];
+  const results =
+    Object.keys(open).length > 0
+      ? secrets.filter((each) => !kept.includes(each)).map(row)
+      : [
+          ...(refused.length > 0 ? ['The cluster refused every old value that Ichor tried.'] : []),
+          ...named('Verified from what the nodes report', indirect),
+        ];
+  return [...results, ...named('Not rotated', kept)];
 }
 
 /** The fingerprints and key details, which the report has too. */
@@ -162,7 +179,7 @@ function detailLines({ spec, status: { caRotation, keyRotation } }: TalosOperati
 function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: Assessment): string[] {
   const leftOut = leftOutNote(operation);
   return [
-    // The cluster identity has no port to probe, and its row says so.
+    // The cluster identity has no port to probe, and the results say so.
     indirectChecks(probes.filter(({ target }) => target !== 'cluster-identity')),
     unverifiedChecks(probes),
     apidFailures(operation.status.caRotation.apidRestarts),

@@ -53,6 +53,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
   const shown = shownFindings(invocation, status.findings).filter(({ kind }) => kind !== 'WorkloadFailing');
   const checks = expiresBefore === undefined ? [] : failedChecks({ ...status, findings: shown }, expiresBefore);
+  const expiresSoon = checks.length > shown.length;
   // Print each finding once: drift in its own section, or with --check every finding as a failed check.
   const drift = failed ? [] : shown.filter(({ kind }) => kind === 'Drift').map(({ message }) => message);
   const findings = failed ? [] : status.findings.filter(({ kind }) => kind !== 'Drift' && kind !== 'WorkloadFailing');
@@ -70,7 +71,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     ...failureLines(invocation, status).map((line) => `${failed ? 'Check failed' : 'Warning'}: ${line}`),
     ...(status.workloads?.items.flatMap(({ dismissal }) => dismissal ?? []).slice(0, 1) ?? []),
     ...nextLines(invocation, cluster, status).map((line) => `Next: ${line}`),
-    healthLine(status, checks.length > 0),
+    healthLine(status, expiresSoon),
   ];
   await output.result({ ...status, cordoned: undefined, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';

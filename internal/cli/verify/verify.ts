@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
-import { adviceText } from '../../../api/v1alpha1/index.ts';
+import { adviceText, isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { laneOn } from '../../lane/lane.ts';
 import type { LaneCluster, LaneReport } from '../../lane/model.ts';
 import { problemWith } from '../../lane/options.ts';
@@ -8,12 +9,25 @@ import { checkLiveName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { finishCredentials } from '../../operations/handoff/finish.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../../operations/operations.ts';
+import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
+import { mergesCredentials } from '../../store/owner-steps.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import { clusterHeading, clusterIdentity } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, type OpenedTarget, openTarget, refuseOptions, remedyCommands } from '../open-target.ts';
+import {
+  commandFor,
+  expectedName,
+  type OpenedTarget,
+  openTarget,
+  refuseOptions,
+  remedyCommands,
+} from '../open-target.ts';
+import { section } from '../rotate/plan-text.ts';
+import { storeCommandFor } from '../rotate/suggest.ts';
+import { withShellLines } from '../workloads-text.ts';
 import { laneTarget } from './lane-target.ts';
+import { createRelay, resultText } from './text.ts';
 
 const EXITS: Readonly<Record<LaneReport['outcome'], ExitName>> = {
   passed: 'ok',
@@ -45,7 +59,8 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
   interrupted.addEventListener('abort', () => output.say('Stopping and cleaning up. A second Ctrl-C skips that.'));
   const stamp = new Date(clock.now()).toISOString().replaceAll(/[-:]/g, '').slice(0, 15);
   const [program = process.execPath, ...args] = environment.program;
-  using _wait = environment.notices?.call('the current step of the verification');
+  const earlier = new Set((await target.store.listOperations()).map(({ metadata }) => metadata.uid));
+  if (output.notices) output.notices.standing = 'for the current step';
   const { report, files } = await laneOn(laneTarget(invocation, target), {
     ...choices,
     cluster,
@@ -58,10 +73,35 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
     clock,
     ask: ask && ((question) => ask.confirm(`${heading}: ${question}`)),
     say: (line) => output.say(line),
+    onProgress: createRelay(output),
   });
-  await output.result({ ...report, files }, `${report.outcome}: ${files.join(', ')}`);
+  await output.result({ ...report, files }, resultText(report, files));
+  for (const line of section('Next steps:', await nextSteps(invocation, target, earlier))) output.say(line);
   await adviseOnUnfinished(invocation, target);
   return report;
+}
+
+/** The way back into the cluster after the test rotations, which are those that are not among the `earlier` ones. */
+async function nextSteps(
+  invocation: Invocation,
+  target: OpenedTarget,
+  earlier: ReadonlySet<string>,
+): Promise<string[]> {
+  const { store, files } = target;
+  const tests = (await store.listOperations()).filter(({ metadata }) => !earlier.has(metadata.uid));
+  const isSwitched = tests.some((each) => hasHandoff(each) && isAtLeast(each.status.stage, 'Issuing'));
+  const useNew = (await mergesCredentials(store))
+    ? commandFor(invocation, target, 'cluster credentials --merge')
+    : `export TALOSCONFIG=${shellQuote(files.path('talosconfig'))} KUBECONFIG=${shellQuote(files.path('kubeconfig'))}`;
+  return [
+    ...(isSwitched ? [withShellLines('talosctl and kubectl need the new credentials:', [useNew])] : []),
+    ...(tests.some(({ status }) => status.phase === 'Completed')
+      ? [
+          `Back up the new bundle: ${storeCommandFor(invocation, target, 'cluster bundle-export')}`,
+          'Regenerate saved machine configs. An old config would restore the old secrets.',
+        ]
+      : []),
+  ];
 }
 
 /** A test rotation that was cut short is the user's to end, because a rollback may reboot nodes too. */

@@ -212,7 +212,8 @@ interface Planned extends Pick<RotationPlan, 'observation' | 'source'> {
 }
 
 type Findings = Pick<RotationPlan, 'copies' | 'clients' | 'podsToRestart' | 'workloads'> &
-  Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> & Required<Pick<Estimate, 'rereadMs' | 'drainMs' | 'restartTimes'>>;
+  Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> &
+  Required<Pick<Estimate, 'rereadMs' | 'drainMs' | 'restartTimes'>>;
 
 /** The notes of a plan, and what Ichor reads for them beyond the observation. */
 async function findingsFor(

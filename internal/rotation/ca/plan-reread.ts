@@ -17,7 +17,10 @@ export function plannedReread(
     plan?.publishesRootCaBundle &&
     workloads.some((each) => !isUnaffected(each) && verdictOf(operation.spec, each).verdict === 'yours');
   const waitMs = isAwaited ? rereadMs(operation, settings) : 0;
-  const addedMs = Math.max(0, waitMs - restartsMs - (plan?.stages.find(({ name }) => name === 'Accepting')?.aboutMs ?? 0));
+  const addedMs = Math.max(
+    0,
+    waitMs - restartsMs - (plan?.stages.find(({ name }) => name === 'Accepting')?.aboutMs ?? 0),
+  );
   const text = `Issuing starts at least ${waitMs / 1_000} s after kube-root-ca.crt has both CAs, so that pods which are not restarted can reread it. client-go 1.36 does that every five minutes.`;
   return { addedMs, notes: notes('background', addedMs > 0 && text) };
 }

@@ -15,12 +15,24 @@ export function caNotes(context: Context): Note[] {
     ...notes('background', ...singleControlPlane(context)),
     ...notes('risk', ...withoutNode(context)),
     ...podNotes(context),
+    ...lockoutNotes(context),
     ...context.targets.flatMap((target) => target.notes),
     ...notes('risk', ...context.targets.flatMap((target) => ownersCas(context, target))),
     ...nodeNotes(context),
     ...rebootNotes(context),
     ...notes('check', ...idleHook(context)),
     ...notes('risk', ...context.observation.store.problems),
+  ];
+}
+
+/** A client that trusts only the old CA rejects the servers' new certificates, a stage before they reject its own. */
+function lockoutNotes({ targets }: Context): Note[] {
+  const files = targets.flatMap(({ credentialFile }) => credentialFile ?? []);
+  if (files.length === 0) return [];
+  const cas = files.length === 1 ? 'CA' : 'CAs';
+  return [
+    ...notes('lockout', `Every ${files.join(' and ')} from the old ${cas} stops working in Issuing.`),
+    ...notes('background', `The nodes accept client certificates from the old ${cas} until Dropping.`),
   ];
 }
 

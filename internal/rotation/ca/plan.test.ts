@@ -388,9 +388,18 @@ describe('the warnings in a plan', () => {
     );
     expect(plan(['talos'], alone).warnings.map((warning) => warning.split(' ').slice(0, 2).join(' '))).toEqual([
       'Every talosconfig',
+      'The nodes',
       'Open Talos',
       'The Secrets',
     ]);
+  });
+
+  it.each([
+    [['kubernetes'], ['Every kubeconfig from the old CA stops working in Issuing.']],
+    [['talos', 'kubernetes'], ['Every talosconfig and kubeconfig from the old CAs stops working in Issuing.']],
+    [['etcd'], []],
+  ] as const)('say once when the old credentials stop working for %j', (targets, expected) => {
+    expect(plan([...targets]).warnings.filter((text) => text.includes('stops working'))).toEqual(expected);
   });
 
   it('are given even if no control plane was found', () => {

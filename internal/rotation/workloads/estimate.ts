@@ -1,4 +1,5 @@
 import type { OperationSpec, OperationStage } from '../../../api/v1alpha1/index.ts';
+import { TARGETS } from '../ca/targets/index.ts';
 import type { Settings } from '../context.ts';
 import { changesSigner } from '../keys/targets.ts';
 import { EVIDENCE_MS } from '../keys/token-renewal.ts';
@@ -28,7 +29,8 @@ export function plannedRestarts(
   const times = restartTimes(spec, settings, plan, workloads);
   if (spec.restartWorkloads !== 'Rolling') return { times, notes: [] };
   const needed = workloads.filter(({ mayBeSpared }) => !mayBeSpared);
-  const savedMs = totalOf(times) - totalOf(restartTimes({ ...spec, restartWorkloads: 'Needed' }, settings, plan, needed));
+  const savedMs =
+    totalOf(times) - totalOf(restartTimes({ ...spec, restartWorkloads: 'Needed' }, settings, plan, needed));
   const minutes = (ms: number): string => `${Math.round(ms / 60_000)} min`;
   const text = `Restarting workloads takes about ${minutes(totalOf(times))}. Restarting only those that need it saves up to ${minutes(savedMs)}.`;
   return { times, notes: notes('check', savedMs >= NOTABLE_MS && [text, 'Use --restart-policy needed.']) };
@@ -47,9 +49,10 @@ function restartTimes(
 ): RestartTimes {
   const selected = workloads.filter((each) => isRestartedBy(spec.restartWorkloads, each));
   const ms = roundMs(selected, settings);
+  const changesRootCa = ca?.targets.some(({ name }) => TARGETS[name].published === 'client');
   const hasBundle = ca?.publishesRootCaBundle === true;
   // A restart in Issuing serves both the CA and the key.
-  const inIssuing = targets.includes('kubernetes') && (compromised || !hasBundle);
+  const inIssuing = changesRootCa && (compromised || !hasBundle);
   return {
     Accepting: hasBundle ? ms : 0,
     Issuing: inIssuing ? ms : 0,

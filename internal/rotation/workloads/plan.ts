@@ -128,7 +128,8 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
     ...notes(
       'interruption',
       policy === 'Needed' && { text: countsText(judged(spec, workloads)), isGeneral: true },
-      selected.length > 0 && `Workloads that restart, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
+      selected.length > 0 &&
+        `Workloads that restart, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
     ),
   ];
 }

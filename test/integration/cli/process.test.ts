@@ -77,6 +77,6 @@ describe('ichor in a process of its own, on a cluster served over sockets', () =
 
     expect(code, stderr).toBe(0);
     expect(`${stdout}${stderr}`).not.toContain('\u001b');
-    expect(stdout).toMatch(/^rotated: operation /m);
+    expect(stdout).toMatch(/^Operation \S+ completed/m);
   }, 300_000);
 });

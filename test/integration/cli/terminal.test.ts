@@ -37,11 +37,11 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     expect(await rotation.exitCode).toBe(0);
     const { rows, splitRows } = rotation.screen();
     expect(running.filter((row) => TIMES.test(row))).toHaveLength(1);
-    // The progress display remains on screen twice: above the hand-off and above the summary.
-    expect(rows.filter((row) => TIMES.test(row))).toHaveLength(2);
+    // The progress display remains above the hand-off. The summary replaces the second one.
+    expect(rows.filter((row) => TIMES.test(row))).toHaveLength(1);
     expect(rows.join('\n').match(/\[y\/N].*/gi)).toEqual(['[y/N] y', '[Y/n] n', '[y/N] y']);
     expect(splitRows).toEqual([]);
-    const summary = rows.slice(rows.findIndex((row) => row.startsWith('rotated: ')));
+    const summary = rows.slice(rows.indexOf('All nine secrets were replaced.'));
     expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(24);
     expect(summary.join('\n')).toMatch(/report\.html[\s\S]*Only you can change:[\s\S]*Next steps:/);
 

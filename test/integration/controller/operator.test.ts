@@ -105,7 +105,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
 
     await tab.press('Respond to a leak');
     await tab.press('Review plan');
-    await tab.see('Plan for prod');
+    await tab.see(/TalosCluster \S+\/prod$/);
     await tab.inspect('leak-plan');
     await tab.press('Start rotation');
     await tab.see('Rotation after a leak');
@@ -115,7 +115,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await tab.inspect('leak-handoff');
     await tab.confirm('Complete hand-off');
     await site.managed.until(name, { phase: 'Completed' });
-    await tab.see('Replaced 9 of 9 secrets');
+    await tab.see('All nine secrets were replaced');
     await tab.inspect('leak-completed');
 
     await expectNoneRemains(site, leaked);

@@ -69,7 +69,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const { run, sh, allow } = await aRepository();
     allow(owner);
 
-    const [plan, summary] = exited(await run(`${TOKEN} --yes`)).split('\nrotated: ');
+    const [plan, summary] = exited(await run(`${TOKEN} --yes`)).split(/^Operation \S+ completed/m);
 
     const warning = `${short(departed)} can open the new secrets, though not listed in .sops.yaml.`;
     expect(plan).toContain(warning);

@@ -21,9 +21,13 @@ export async function planAndStart(tab: Tab): Promise<void> {
     false,
   ]);
   expect(await page.getByRole('checkbox', { name: /^Restart the workloads that need it/ }).isChecked()).toBe(true);
+  await page.setViewportSize({ width: 1366, height: 700 });
+  const review = await page.getByRole('button', { name: 'Review plan' }).boundingBox();
+  expect(review.y + review.height).toBeLessThan(700);
   await tab.inspect('start');
   await page.getByRole('button', { name: 'Review plan' }).press('Enter');
-  await tab.see('Every talosconfig signed by the old CA stops working');
+  await tab.see('Every talosconfig and kubeconfig from the old CAs stops working in Issuing');
+  expect(await page.getByRole('dialog').textContent()).toContain('https://127.77.');
   await tab.see('You can abort the rotation until Issuing starts');
   const [warnings, start] = await Promise.all(
     [page.getByText(/^\d+ warnings?$/), page.getByRole('button', { name: 'Start rotation' })].map((each) =>
@@ -44,13 +48,14 @@ export async function finish(
 ): Promise<void> {
   const { page } = tab;
   expect(await readFile(await tab.download('Download talosconfig'), 'utf8')).toContain('contexts:');
-  expect(await page.getByRole('button', { name: 'Complete hand-off' }).count()).toBe(0);
+  expect(await page.getByRole('button', { name: 'Complete hand-off' }).isDisabled()).toBe(true);
   const kubeconfig = await readFile(await tab.download('Download kubeconfig'), 'utf8');
   // A cluster directory already holds the new keys, so the UI asks for an export only with the controller.
   expect(await page.getByText('Only the controller has the new keys').count()).toBe(
     selection.includes('--dir') ? 0 : 1,
   );
   await tab.inspect('handoff');
+  await page.reload();
   await tab.confirm('Complete hand-off');
   await page.locator('[aria-current=step]', { hasText: /Issuing|Dropping/ }).waitFor();
 
@@ -61,7 +66,7 @@ export async function finish(
   lab.mend();
 
   await tab.see('Report (JSON)');
-  await tab.see('Replaced 2 of 9 secrets');
+  await page.locator('.notice.success', { hasText: 'The Talos and Kubernetes CAs were replaced' }).waitFor();
   await page.getByRole('row', { name: /Talos API CA.*Refused/ }).waitFor();
   await tab.see(/^Workloads: \d+ working\.$/);
   await tab.inspect('completed');

@@ -95,7 +95,7 @@ async function checkResult(tab: Tab): Promise<void> {
   const [table, secrets, history] = ['Workloads', 'Secrets', 'History'].map((name) =>
     page.getByRole('region', { name }),
   );
-  await tab.see(`Replaced 2 of 9 secrets, but ${BROKEN} is down`);
+  await tab.see(`The Talos and Kubernetes CAs were replaced, but ${BROKEN} is down`);
   await tab.inspect('workloads-result');
   expect(await page.locator('.notice.danger').textContent()).toMatch(/Workloads: 1 down, 54 working\.$/);
   expect(await table.getByRole('rowheader').allInnerTexts()).toEqual([BROKEN]);

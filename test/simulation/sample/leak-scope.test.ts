@@ -59,7 +59,7 @@ describe('a leak response that resumes a record without an operation', () => {
   it('takes the record of an earlier response for a retry, and says so', async () => {
     const cluster = await aStrandedRecord(respond(JOIN_TARGETS));
 
-    expect((await cluster.run(respond(JOIN_TARGETS))).stdout).toMatch(/leaked again.*\nrotated: .*leaked again/s);
+    expect((await cluster.run(respond(JOIN_TARGETS))).stdout).toMatch(/leaked again.*were replaced.*leaked again/s);
 
     exited(await cluster.run(CHECK));
   });

@@ -47,7 +47,7 @@ it.each([
 
     const output = exited(await run(`cluster rotate-ca prod -n ichor --yes --follow${flags}`, { env, ...terminal }));
 
-    const [restore, ...others] = commandsIn(output.slice(output.indexOf('\nrotated: ')));
+    const [restore, ...others] = commandsIn(output.slice(output.search(/^Operation \S+ completed/m)));
     expect(restore).toMatch(/^export KUBECONFIG=/);
     const refused = await run(`cluster status prod -n ichor${flags}`, { env });
     exited(refused, 'unreachable');

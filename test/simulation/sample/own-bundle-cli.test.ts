@@ -41,7 +41,7 @@ describe('ichor cluster rotate --to', () => {
     const left = /matches neither its old bundle nor next.yaml yet.* rotated etcd, .*cluster-identity/;
 
     const first = exited(await cluster.ichor(`${TO} --only talos-token`));
-    for (const part of first.split('rotated: operation')) expect(part).toMatch(left);
+    for (const part of first.split(/^Operation .* completed/m)) expect(part).toMatch(left);
     expect(exited(await cluster.ichor('cluster status --metrics-file expiry.prom'))).toMatch(left);
     expect(cluster.read('expiry.prom')).toMatch(
       /^ichor_cluster_admin_credential_expiry_\w+\{.*credential="talosconfig"\} \d+$/m,

@@ -16,10 +16,14 @@ it('guides a rehearsal on a terminal from the hand-off to the summary', async ()
   expect(lastScreen(started)).toMatch(
     /Before you complete the hand-off:\n {2}- Give the new credentials.*--acknowledge/s,
   );
+  expect(started).toContain('Do not apply saved machine configs');
+  expect(exited(await ichor('cluster status'))).toContain('is healthy. The rotation waits at the hand-off.');
   expect(exited(await ichor('cluster credentials --acknowledge'))).toContain('ichor cluster rotate --settle 2s');
 
   const summary = exited(await ichor('cluster rotate --settle 2s'));
-  expect(lastScreen(summary)).toMatch(/rotated: operation.*--merge.*bundle-export.*etcd backup now/s);
+  expect(lastScreen(summary)).toMatch(
+    /The Talos and aggregator CAs were replaced.*--merge.*bundle-export.*etcd backup now/s,
+  );
 });
 
 it('advises checking the route, and no reboot, if no node answers', async () => {

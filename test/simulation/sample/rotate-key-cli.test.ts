@@ -66,7 +66,7 @@ describe('ichor cluster rotate-key', () => {
     powerOff(world, world.find('cp3') ?? expect.unreachable(), undefined);
     await sleep(120_000);
     exited(await ichor('operation retire-node --node cp3 --yes'));
-    expect(exited(await ichor('cluster rotate-key --approve'))).toMatch(/not rotated: .*talos-token/);
+    expect(exited(await ichor('cluster rotate-key --approve'))).toMatch(/Not rotated: .*talos-token/);
     expect(world.etcd.members).toHaveLength(2);
     exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes --settle 1s'));
   });
@@ -78,7 +78,7 @@ describe('ichor cluster rotate-key', () => {
 
     const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run --verbose'));
     expect(plan).toContain('tokens that a workload requests itself');
-    expect(plan).toContain('Ichor restarts, at most twice: kube-system/{kube-proxy, coredns}.');
+    expect(plan).toContain('Workloads that restart, at most twice: kube-system/{kube-proxy, coredns}.');
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: can be restarted');
     expect(plan.match(/default\/Deployment\/web.*/g)).toEqual([

@@ -93,7 +93,7 @@ it.each(SITUATIONS)(
       expect(expectSameSteps((await wire()).stepsBeforeSwitch, printed, advice)).toMatch(before);
     }
 
-    const summary = exited(await ichor('cluster rotate --yes --follow --verbose')).split('rotated: operation')[1];
+    const summary = exited(await ichor('cluster rotate --yes --follow --verbose')).split(/^Operation .* completed/m)[1];
     const views = await management.views();
     const { nextSteps, leftToUser } = (await wire()).result;
     const steps = [...nextSteps, ...leftToUser.map((text) => ({ text }))];

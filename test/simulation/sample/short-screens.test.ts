@@ -48,7 +48,10 @@ it('prints a routine plan and its summary in one order and on one screen each', 
         path,
         '/home/you/my-prod',
       );
-      return [/^Cluster .*?(?=^operation )/ms.exec(text)[0], /^rotated: .*/ms.exec(text)[0]];
+      return [
+        /^Cluster .*?(?=^operation )/ms.exec(text)[0],
+        /^The Talos and Kubernetes CAs were replaced.*/ms.exec(text)[0],
+      ];
     }),
   );
 
@@ -80,7 +83,7 @@ it('says each thing once, on one screen, at the switch and after Vault was cut o
 
   const asked = exited(await ichor('cluster credentials --acknowledge'), 'declined');
   const switched = exited(await ichor('cluster credentials --acknowledge --yes'));
-  const [, summary] = exited(await ichor('cluster rotate --yes')).split(/^(?=rotated: )/m);
+  const [, summary] = exited(await ichor('cluster rotate --yes')).split(/^(?=All nine secrets were replaced)/m);
   const status = exited(await ichor('cluster status --check --expiry-days 0'), 'check-failed');
 
   for (const screen of [asked, switched, summary]) {

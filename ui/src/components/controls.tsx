@@ -65,7 +65,7 @@ export function ActionButton({
   );
 }
 
-interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children'> {
+interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children' | 'isDisabled'> {
   readonly label: string;
   readonly question: string;
   /** What to check before answering. */
@@ -77,7 +77,9 @@ interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children'> {
 export function ConfirmButton(props: ConfirmProps): ReactNode {
   return (
     <DialogTrigger>
-      <Button className="button">{props.label}</Button>
+      <Button className="button" isDisabled={props.isDisabled ?? false}>
+        {props.label}
+      </Button>
       <Modal className="modal narrow" isDismissable>
         <Dialog role="alertdialog" className="stack">
           {({ close }) => <Confirmation {...props} close={close} />}
@@ -102,14 +104,17 @@ function Confirmation({
       <Heading slot="title">{question}</Heading>
       {details}
       <p>{children}</p>
-      <Failure error={action.error} />
-      <div className="row end">
-        <Button slot="close" className="button">
-          Cancel
-        </Button>
-        <ActionButton action={action} variant={variant} work={() => work().then(close)}>
-          {label}
-        </ActionButton>
+      <div className="stack modal-foot">
+        {' '}
+        <Failure error={action.error} />
+        <div className="row end">
+          <Button slot="close" className="button">
+            Cancel
+          </Button>
+          <ActionButton action={action} variant={variant} work={() => work().then(close)}>
+            {label}
+          </ActionButton>
+        </div>
       </div>
     </>
   );

@@ -13,13 +13,26 @@ import { Steps } from './steps.tsx';
 
 const FILES = ['talosconfig', 'kubeconfig'] as const;
 
+/** The names of the files that this tab has downloaded. At the hand-off, they survive a reload. */
+function useDownloads({ handoffToken }: Operation): [readonly string[], (file: string) => void] {
+  const keyOf = (file: string): string => `ichor.downloaded/${handoffToken}/${file}`;
+  const [saved, setSaved] = useState<readonly string[]>(() =>
+    FILES.filter((file) => sessionStorage.getItem(keyOf(file))),
+  );
+  function markSaved(file: string): void {
+    setSaved([...saved, file]);
+    if (handoffToken !== '') sessionStorage.setItem(keyOf(file), 'true');
+  }
+  return [saved, markSaved];
+}
+
 /**
  * The card for the hand-off to the new talosconfig and kubeconfig. A user who may download these files can continue
  * only after downloading both.
  */
 export function Credentials({ operation, may }: { operation: Operation; may: May }): ReactNode {
   const [issued, setIssued] = useState<GetCredentialsResponse>();
-  const [saved, setSaved] = useState<readonly string[]>([]);
+  const [saved, markSaved] = useDownloads(operation);
   const action = useAction();
   const { stepsBeforeSwitch: steps, workloads } = operation;
   const target = refOf(operation);
@@ -29,7 +42,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
     const credentials = issued ?? (await api.getCredentials(target));
     setIssued(credentials);
     download(file, credentials[file]);
-    setSaved([...saved, file]);
+    markSaved(file);
   }
   if (handoff === 'todo') {
     return (
@@ -63,26 +76,25 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
               Download {file}
             </ActionButton>
           ))}
-          {handoff === 'current' &&
-            may('AcknowledgeCredentials') &&
-            (isLeftToAdmin || FILES.every((file) => saved.includes(file))) && (
-              <ConfirmButton
-                label="Complete hand-off"
-                variant="primary"
-                question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
-                details={<Steps steps={steps} />}
-                work={() =>
-                  api.acknowledgeCredentials({
-                    ...target,
-                    handoffToken: issued?.handoffToken ?? operation.handoffToken,
-                  })
-                }
-              >
-                Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
-                {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
-                  ' After this step you cannot abort the rotation.'}
-              </ConfirmButton>
-            )}
+          {handoff === 'current' && may('AcknowledgeCredentials') && (
+            <ConfirmButton
+              label="Complete hand-off"
+              variant="primary"
+              isDisabled={!isLeftToAdmin && !FILES.every((file) => saved.includes(file))}
+              question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
+              details={<Steps steps={steps} />}
+              work={() =>
+                api.acknowledgeCredentials({
+                  ...target,
+                  handoffToken: issued?.handoffToken ?? operation.handoffToken,
+                })
+              }
+            >
+              Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
+              {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
+                ' After this step you cannot abort the rotation.'}
+            </ConfirmButton>
+          )}
         </div>
         {isLeftToAdmin && <MissingRight to="download them" right="get on the bundle Secret" />}
         {handoff === 'current' && may('AcknowledgeCredentials') === false && (

@@ -25,18 +25,21 @@ export function Verdict({ result, target }: { result: Result; target: string }):
   );
 }
 
-/** The verdict on a completed operation: green only if its secrets are replaced and its workloads work. */
+/** The verdict on a completed operation: green if its secrets are replaced and no workload is failing. */
 export function Outcome({ operation }: { operation: Operation }): ReactNode {
   const { result, workloads, workloadCount, message } = operation;
   const secrets = result
     ? secretsVerdict(result, operation.compromised)
     : { tone: 'success' as const, title: 'Completed', lines: [message] };
   const failing = workloads.filter((each) => each.failing);
-  const isOpen = workloads.some((each) => each.outcome !== 'Working' || needsOwner(each));
-  const tone = isOpen && secrets.tone === 'success' ? 'warning' : secrets.tone;
+  const hasSteps = failing.length === 0 && !operation.awaitsOutcomes && workloads.some(needsOwner);
   return (
-    <Notice tone={failing.length > 0 ? 'danger' : tone} title={secrets.title + failureClause(failing)}>
-      {workloadCount > 0 && <p>Workloads: {outcomeCounts(operation)}.</p>}
+    <Notice tone={failing.length > 0 ? 'danger' : secrets.tone} title={secrets.title + failureClause(failing)}>
+      {workloadCount > 0 && (
+        <p className="row">
+          Workloads: {outcomeCounts(operation)}.{hasSteps && <Badge tone="warning">See their steps below</Badge>}
+        </p>
+      )}
       {secrets.lines.length > 0 && <Lines lines={secrets.lines} />}
     </Notice>
   );
@@ -59,7 +62,7 @@ function secretsVerdict(result: Result, isAfterLeak: boolean): { tone: Tone; tit
   const tone = open > 0 || left > 0 ? 'warning' : 'success';
   return {
     tone: accepted > 0 ? 'danger' : tone,
-    title: `Replaced ${rotated.length} of ${secrets.length} secrets`,
+    title: result.headline,
     lines: [
       accepted > 0 && `A node that was left out still accepts ${count(accepted, 'old value')}.`,
       open > 0 && `${count(open, 'old value')} could not be tried everywhere.`,

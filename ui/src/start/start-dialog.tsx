@@ -141,17 +141,19 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
           </TextField>
         </>
       )}
-      <Failure error={action.error} />
-      <div className="row end">
-        <Button className="button" onPress={() => setTargets(hasAll ? [] : ALL)}>
-          {hasAll ? 'Select none' : 'Select all'}
-        </Button>
-        <Button slot="close" className="button">
-          Cancel
-        </Button>
-        <ActionButton action={action} work={plan} variant="primary" isDisabled={targets.length === 0}>
-          Review plan
-        </ActionButton>
+      <div className="stack modal-foot">
+        <Failure error={action.error} />
+        <div className="row end">
+          <Button className="button" onPress={() => setTargets(hasAll ? [] : ALL)}>
+            {hasAll ? 'Select none' : 'Select all'}
+          </Button>
+          <Button slot="close" className="button">
+            Cancel
+          </Button>
+          <ActionButton action={action} work={plan} variant="primary" isDisabled={targets.length === 0}>
+            Review plan
+          </ActionButton>
+        </div>
       </div>
     </>
   );
@@ -173,7 +175,15 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
   return (
     <>
       <div ref={top} tabIndex={-1}>
-        <Heading slot="title">Plan for {request.cluster}</Heading>
+        <Heading slot="title">Plan for {response.plan?.clusterName || request.cluster}</Heading>
+        <p>
+          {[
+            response.plan?.endpoint || 'Endpoint unknown',
+            request.namespace && `TalosCluster ${request.namespace}/${request.cluster}`,
+          ]
+            .filter(Boolean)
+            .join(' · ')}
+        </p>
         <p className="muted">
           {targetList(response)}
           {request.compromised && ', after a leak'}

@@ -31,6 +31,8 @@ export interface TargetDescriptor {
   readonly concerns: 'all' | 'controlplane';
   /** Whether the operator's talosconfig or kubeconfig depends on it. */
   readonly handOff: boolean;
+  /** The kind of file in which users keep their credentials from this CA. */
+  readonly credentialFile?: string;
   /** Whether Talos restarts kube-apiserver, kube-controller-manager and kube-scheduler for it. */
   readonly restartsApiServer: boolean;
   /** Whether Talos restarts the kubelet for it. */

@@ -78,12 +78,6 @@ describe('the descriptor that defines how one CA is rotated and verified', () =>
     expect(TARGETS[target]).toMatchObject(cost);
   });
 
-  it('warns that old kubeconfigs stop working when the Kubernetes CA is rotated', () => {
-    expect(TARGETS.kubernetes.notes.map(({ text }) => text)).toContain(
-      'Every kubeconfig signed by the old CA stops working in Dropping.',
-    );
-  });
-
   it('reports "accepts nothing" for a node with no accepted CA', () => {
     expect(prove('talos', 'Issuing', { talosAccepted: [] })).toBe(
       'apid accepts nothing; expected a01da01da01da01d and afafafafafafafaf',

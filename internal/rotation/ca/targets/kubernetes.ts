@@ -1,4 +1,3 @@
-import { notes } from '../../notes.ts';
 import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
 import { oldRootCaWithdrawn } from '../stages/old-root-ca-withdrawn.ts';
@@ -17,6 +16,7 @@ export const kubernetes: TargetDescriptor = {
   title: 'Kubernetes API CA',
   concerns: 'all',
   handOff: true,
+  credentialFile: 'kubeconfig',
   restartsApiServer: true,
   restartsKubelet: true,
   readAtStart: false,
@@ -30,7 +30,7 @@ export const kubernetes: TargetDescriptor = {
   shown: (pki) => [pki.kubernetesIssuing],
   issuing: (pki) => pki.kubernetesIssuing,
   published: 'client',
-  notes: notes('lockout', 'Every kubeconfig signed by the old CA stops working in Dropping.'),
+  notes: [],
   needs: {
     Pending: ['rootCaBundle'],
     Accepting: ['rootCaBundle', 'stalePods'],

@@ -9,6 +9,7 @@ export const talos: TargetDescriptor = {
   title: 'Talos API CA',
   concerns: 'all',
   handOff: true,
+  credentialFile: 'talosconfig',
   restartsApiServer: false,
   restartsKubelet: false,
   readAtStart: false,
@@ -25,7 +26,6 @@ export const talos: TargetDescriptor = {
   shown: (pki) => [pki.talosIssuing, pki.apidIssuer],
   issuing: (pki) => pki.talosIssuing,
   notes: [
-    ...notes('lockout', 'Every talosconfig signed by the old CA stops working in Dropping.'),
     ...notes('interruption', { text: 'Open Talos API connections are closed at the end.', isGeneral: true }),
     ...notes(
       'background',
