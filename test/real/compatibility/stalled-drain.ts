@@ -21,16 +21,17 @@ export function stalledDrain(): void {
     it('ends with the same keys once its cause is gone', async () => {
       await using lab = await aLab();
       const { directory } = lab;
+      const start = () =>
+        startIchor([...ROTATE.split(' '), '--dir', directory], { home: directory, program: released() });
+      // A budget that is already full would block the rotation before the drain begins.
+      const first = start();
+      await untilAudit(directory, first, 0, ({ effect, phase }) => effect === 'cordon' && phase === 'after');
+      first.kill9();
+      expect(await first.ended, first.output()).toBe(137);
+      expect(await isCordoned(lab)).toBe(true);
       expect((await lab.ask(CURRENT, 'lab break full-budget')).code).toBe(0);
-      const old = startIchor([...ROTATE.split(' '), '--dir', directory], { home: directory, program: released() });
+      const old = start();
       try {
-        const uncordon = await untilAudit(
-          directory,
-          old,
-          0,
-          ({ effect, phase }) => effect === 'uncordon' && phase === 'after',
-        );
-        expect(uncordon, old.output()).toBeDefined();
         await expect
           .poll(async () => (await lab.ask(released(), 'operation explain')).json, { timeout: 120_000 })
           .toMatchObject({ state: 'blocked', reason: 'DrainingControlPlane' });
