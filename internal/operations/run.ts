@@ -49,9 +49,9 @@ export async function driveOperation(options: DriveOptions, name: string): Promi
   using claim = createClaimGuard(options, name);
   const withOptions = (operation: TalosOperation): Promise<TalosOperation> =>
     asHurried(options.others ?? ports.store, operation);
-  let releasing: AbortController | undefined;
+  let releasing: AbortSignal | undefined;
   const evacuation = hook && {
-    evacuation: { ask: (call: HookCall) => hook.ask({ ...call, signal: releasing?.signal }) },
+    evacuation: { ask: (call: HookCall) => hook.ask({ ...call, signal: releasing }) },
   };
   const engine = createEngine({
     ports: { ...ports, ...evacuation, withOptions, beforeEffect: claim.beforeEffect },
@@ -60,17 +60,16 @@ export async function driveOperation(options: DriveOptions, name: string): Promi
   const announcer = createAnnouncer({ ports, host: hostname(), onLost: (why) => log.warn(why) });
   let last: Reconciled | undefined;
 
-  async function record(reconciled: Reconciled): Promise<false> {
+  async function record(reconciled: Reconciled): Promise<void> {
     last = reconciled;
     logLook(log, reconciled);
     announcer.look(reconciled);
     await claim.afterLook(reconciled);
-    return false;
   }
 
   async function run(): Promise<RunEnd> {
     await claim.start();
-    const look = async (each: Reconciled): Promise<boolean> => (await record(each)) || (onLook?.(each) ?? false);
+    const look = (each: Reconciled): Promise<boolean> => record(each).then(() => onLook?.(each) ?? false);
     return runOperation({ engine, clock, name, signal, onLook: look });
   }
 
@@ -80,12 +79,12 @@ export async function driveOperation(options: DriveOptions, name: string): Promi
     if (node === undefined) return;
     const limitMs = hasTimedOut(signal) && caRotation.etcdRebooting !== undefined ? REBOOT_MS : RELEASE_MS;
     say?.(`Returning ${node} to service first. Ichor waits at most ${limitMs / 1_000} s for that.`);
-    releasing = new AbortController();
-    const stop = (): void => releasing?.abort();
-    clock.sleep(limitMs, releasing.signal).then(stop, stop);
-    await runOperation({ engine: { reconcile: engine.release }, clock, name, signal: releasing.signal, onLook: record })
-      .catch((error: unknown) => say?.(`Could not release ${node}: ${messageOf(error)}`))
-      .finally(stop);
+    releasing = AbortSignal.timeout(limitMs);
+    const end = clock.monotonic() + limitMs;
+    const look = (each: Reconciled): Promise<boolean> => record(each).then(() => clock.monotonic() >= end);
+    await runOperation({ engine: { reconcile: engine.release }, clock, name, onLook: look }).catch((error: unknown) =>
+      say?.(`Could not release ${node}: ${messageOf(error)}`),
+    );
   }
 
   try {

@@ -77,6 +77,7 @@ describeReal('what Ichor reads before a reboot, on a real control plane', { tool
         const { kind, effect, mark } = await decideReboot(client, node, { status });
         Object.assign(status, mark, { drainTriedAt: undefined });
         step = effect?.kind ?? kind;
+        if (step === 'update-status') continue;
         expect(['cordon', 'drain', 'wait', 'reboot']).toContain(step);
         if (step === 'drain') {
           await drainRound(client, node, effect);

@@ -36,6 +36,16 @@ async function warned(parts, spec = {}, nodes = Infinity) {
 
 it.each([
   ['an impossible budget', [db('R1'), STRICT], /cannot finish.*default\/db.*--skip-workload/],
+  [
+    'a running Job',
+    [db('R1 F1', { owner: { apiVersion: 'batch/v1', kind: 'Job' } })],
+    /^Draining ends .*running Jobs.*db\.$/,
+  ],
+  [
+    'a tied pod with a long grace period',
+    [db('R1', { spec: { ...PINNED.spec, terminationGracePeriodSeconds: 301 } })],
+    /exceeds the drain timeout.*default\/db-0 \(301 s\)/,
+  ],
   ['a used-up budget', [db('R1 u2'), budgetFor({ name: 'db' }, 1, 2)], /no eviction of \S+db \(1 of 2 ready\).*block/],
   [
     'a lone CloudNativePG instance',

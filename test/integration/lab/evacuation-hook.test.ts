@@ -10,7 +10,7 @@ import { type RunResult, run } from '../../support/run.ts';
 
 /**
  * What one call of the hook does. A test lists one behaviour for each call, and further calls succeed at once. `paused`
- * pauses the rotation and then succeeds, so nothing happens until the rotation is resumed. `broken` fails until the
+ * pauses the rotation and then succeeds, so Ichor readmits the node and waits. `broken` fails until the
  * test fixes it.
  */
 type Behaviour = 'not-yet' | 'paused' | 'broken' | 'hangs' | 'done';
@@ -183,19 +183,19 @@ describe('the evacuation hook of a rotation, on a lab', () => {
   });
 
   it('runs before each cordon and after each reboot, even if the hook is slow, hangs or fails, or Ichor is killed', async () => {
-    await behave('not-yet', 'not-yet', 'paused', 'hangs', 'done', 'not-yet', 'done', 'done', 'broken');
+    await behave('not-yet', 'not-yet', 'paused', 'done', 'hangs', 'done', 'not-yet', 'done', 'done', 'broken');
     const killed = rotating('--evacuation-hook', hook);
     const slow = await stands('EvacuatingStorage', /not done yet/);
     await stands('PausedByUser');
     killed.child.kill('SIGKILL');
     await killed.ended;
-    expect(calls()).toEqual(['evacuate', 'evacuate', 'evacuate']);
+    expect(calls()).toEqual(['evacuate', 'evacuate', 'evacuate', 'readmit']);
     await ichor('operation', 'continue');
 
     const goesOn = rotating();
     const hung = await stands('EvacuationHookRefused');
     await until('it is back in Dropping', () =>
-      calls().at(-1) === 'readmit' && calls().length > 8 ? true : undefined,
+      calls().at(-1) === 'readmit' && calls().length > 9 ? true : undefined,
     );
     const failed = await stands('EvacuationHookRefused');
     await writeFile(at('mended'), '');
@@ -207,7 +207,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
       / evacuate failed: the hook timed out after 30 s and was killed; expected 0, or 75 while/,
     );
     expect(failed.message).toMatch(
-      / readmit failed: exit code 1: no such volume; expected 0, or 75 while it is still working$/,
+      / readmit failed: exit code 1: no such volume; expected 0, or 75 while it is still working; \S+ is cordoned, so/,
     );
     expect([failed.state, failed.needsSomebody]).toEqual(['blocked', true]);
     expect(failed.advice).toContain('ichor operation resume --evacuation-hook PROGRAM');
@@ -216,7 +216,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     const name = failed.operation;
     const around = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
     expect(effects('Accepting', name).filter((each) => each !== 'drain')).toEqual(
-      around.filter((each) => each !== 'drain'),
+      ['evacuate', 'readmit', ...around].filter((each) => each !== 'drain'),
     );
     expect(effects('Dropping', name).filter((each) => each !== 'drain')).toEqual(
       around.filter((each) => each !== 'drain'),
@@ -227,7 +227,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     const boots = [...new Set(asked().map(({ boot }) => boot))];
     expect(boots).toHaveLength(3);
     expect(asked().map(({ call, cordoned, boot }) => [call, cordoned, boots.indexOf(boot)])).toEqual([
-      ...Array.from({ length: 5 }, () => ['evacuate', false, 0]),
+      ...['evacuate', 'evacuate', 'evacuate', 'readmit', 'evacuate', 'evacuate'].map((call) => [call, false, 0]),
       ['readmit', true, 1],
       ['readmit', true, 1],
       ['evacuate', false, 1],
@@ -238,13 +238,14 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     expect(goesOn.printed()).not.toContain('\u001b');
   }, 400_000);
 
-  it('is killed by Ctrl-C, and is called with readmit when the rotation is aborted', async () => {
-    await behave('hangs', ...Array.from({ length: 99 }, () => 'not-yet' as const));
+  it('is killed by Ctrl-C, and is called with readmit before Ichor exits, and again in an abort', async () => {
+    await behave('hangs', 'done', ...Array.from({ length: 99 }, () => 'not-yet' as const));
     const left = rotating('--evacuation-hook', hook);
     const { pid } = await until('the hook hangs', () => asked()[0]);
     left.child.kill('SIGINT');
     const code = await left.ended;
     await until('the hook is gone', () => (existsSync(`/proc/${pid}`) ? undefined : true));
+    expect(calls()).toEqual(['evacuate', 'readmit']);
 
     const goesOn = rotating();
     await stands('EvacuatingStorage', /not done yet/);

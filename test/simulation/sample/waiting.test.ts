@@ -7,7 +7,6 @@ import { TalosError } from '../../../pkg/talos/index.ts';
 import { aCliEnvironment } from '../../builders/cli.ts';
 import { aSimulatedCluster, exited } from '../../builders/simulated-cli.ts';
 import { createTime } from '../journeys/time.ts';
-import { aCaCluster } from './ca-cluster.ts';
 import { mint } from './cli-cluster.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -154,16 +153,4 @@ it("does not spend a call's time on a slow renewal of the Lease", async () => {
     effect: expect.stringMatching(/^apply/),
     outcome: 'ok',
   });
-});
-
-it('names the node that a stopped rotation leaves cordoned, and so does the status', async () => {
-  const { run, ichor, world } = await aCaCluster(3);
-  const cordoned = () => world.planes().find(({ node }) => node.unschedulable)?.name;
-
-  const stopped = exited(await run('cluster rotate --only etcd --yes', cordoned), 'detached');
-
-  expect(stopped).toContain(`Stopped while ${cordoned()} is cordoned.`);
-  expect(stopped).not.toContain('safely');
-  expect(exited(await ichor('cluster status'))).toMatch(new RegExp(`^${cordoned()} .*Ready,Cordoned`, 'm'));
-  expect(JSON.parse(exited(await ichor('cluster status -o json')))).not.toHaveProperty('cordoned');
 });
