@@ -4,6 +4,7 @@ apiVersion: ichor.maesh.dev/v1alpha1
 kind: TalosOperation
 metadata:
   name: rotate-everything
+  namespace: ichor-system
 spec:
   clusterRef:
     name: prod

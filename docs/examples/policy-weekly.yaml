@@ -3,6 +3,7 @@ apiVersion: ichor.maesh.dev/v1alpha1
 kind: RotationPolicy
 metadata:
   name: weekly
+  namespace: ichor-system
 spec:
   clusters:
     names: [prod]

@@ -7,7 +7,8 @@ import { StaleOperationError } from '../store/index.ts';
 import { clusterReconciler } from './cluster/reconciler.ts';
 import { staleStatusReconciler } from './cluster/stale-status.ts';
 import type { ControllerContext, ControllerOptions, Reconciler } from './context.ts';
-import { APPLY_CRDS, CRD_RECHECK_MS, startCrdCheck } from './crds/check.ts';
+import { CRD_RECHECK_MS, startCrdCheck } from './crds/check.ts';
+import { howToApplyCrds } from './crds/install.ts';
 import { createEventRecorder } from './events.ts';
 import { startInformer } from './informer.ts';
 import { createLeases } from './leases.ts';
@@ -28,7 +29,7 @@ const RECONCILERS: readonly ((context: ControllerContext) => Reconciler)[] = [
   trustReconciler,
 ];
 
-const STARTING = `waiting for the API server. If the CRDs are not installed, run: ${APPLY_CRDS}`;
+const STARTING = `waiting for the API server, which may lack the CRDs. ${howToApplyCrds()}`;
 
 /** How soon to reconcile again after a write conflict. */
 const AFTER_CONFLICT_MS = 500;

@@ -1,9 +1,10 @@
 import { KubeConfig, type KubernetesObject, ListWatch, Watch } from '@kubernetes/client-node';
 import type { Resource } from '../../api/v1alpha1/resources/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
-import { type KubeClient, listAll } from '../../pkg/kube/index.ts';
+import { isKubeError, type KubeClient, listAll } from '../../pkg/kube/index.ts';
 import { collectionPath, type ObjectName, type ObjectType } from '../store/kubernetes/index.ts';
 import type { Logger } from '../telemetry/index.ts';
+import { howToApplyCrds } from './crds/install.ts';
 import { keyOf, pause } from './queue.ts';
 
 /** A local copy of all objects of one type. It may lag, so every write based on it carries a resource version. */
@@ -62,8 +63,10 @@ function startIn<T extends Resource>(
   const path = collectionPath(type, namespace);
   const synced = Promise.withResolvers<void>();
   const byCluster = new Map<string, Map<string, T>>();
+  let hasListed = false;
   const list = async () => {
     const listed = await listAll<T & KubernetesObject>(client, { path, doing: `list ${type.plural}`, signal });
+    hasListed = true;
     return { metadata: { resourceVersion: listed.resourceVersion }, items: listed.items.map(trimmed) };
   };
   const watch = new ManagedWatch(options, synced.resolve);
@@ -82,9 +85,14 @@ function startIn<T extends Resource>(
     byCluster.get(key)?.delete(object.metadata.name);
     if (byCluster.get(key)?.size === 0) byCluster.delete(key);
   });
+  let wasMissing = false;
   cache.on('error', (error) => {
     if (signal.aborted) return;
-    log.warn('cannot list resources; retrying', { kind: type.kind, error: String(error) });
+    // After a first list, a 404 more likely comes from an API server that has just restarted.
+    const isMissing = !hasListed && isKubeError(error, 'discovery') && error.status === 404;
+    if (!isMissing) log.warn('cannot list resources; retrying', { kind: type.kind, error: String(error) });
+    else if (!wasMissing) log.warn(`waiting for the ${type.kind} CRD, which is not installed. ${howToApplyCrds()}`);
+    wasMissing = isMissing;
     void pause(clock, 1_000 + Math.random() * 2_000, signal).then(() => (signal.aborted ? undefined : cache.start()));
   });
   signal.addEventListener('abort', () => void cache.stop(), { once: true });

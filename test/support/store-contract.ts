@@ -175,7 +175,8 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   });
 
   it('creates pending operations with valid, unique names and lists them in order', async () => {
-    expect(await other.createOperation({ name: 'b', spec })).toMatchObject({ spec, status: pendingStatus() });
+    const status = { ...pendingStatus(), message: expect.stringMatching(/^(not started|no controller has)/) };
+    expect(await other.createOperation({ name: 'b', spec })).toMatchObject({ spec, status });
     await other.createOperation({ name: 'a', spec });
     await expect(other.createOperation({ name: 'a', spec })).rejects.toMatchObject({ kind: 'exists' });
     await expect(other.createOperation({ name: 'a.b', spec })).rejects.toMatchObject({ kind: 'malformed' });

@@ -1,7 +1,14 @@
 import { z } from 'zod';
 import { pendingStatus, TalosOperation } from '../operation.ts';
 import { CA_TARGETS } from '../targets.ts';
-import { ClusterReference, Conditions, type Resource, type ResourceDefinition, Time } from './common.ts';
+import {
+  ClusterReference,
+  Conditions,
+  conditionColumn,
+  type Resource,
+  type ResourceDefinition,
+  Time,
+} from './common.ts';
 import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
 
 /**
@@ -59,6 +66,28 @@ export type OperationResourceStatus = z.infer<typeof OperationResourceStatus>;
 /** A TalosOperation as Kubernetes stores it. */
 export type OperationResource = Resource<OperationResourceSpec, OperationResourceStatus>;
 
+const UNSEEN = 'no controller has picked up this operation yet';
+
+/**
+ * The status until a controller writes one. Earlier releases would not start an operation with another `reason`, so only
+ * the condition, which `kubectl get` shows, has `WaitingForController`. From then on, the two reasons are the same.
+ */
+const UNSEEN_STATUS: OperationResourceStatus = {
+  ...pendingStatus(),
+  message: UNSEEN,
+  advice:
+    'No controller has picked up this operation yet. If this lasts, check that one is running and watches this namespace. The operation must be in the namespace of its TalosCluster.',
+  conditions: [
+    {
+      type: 'Complete',
+      status: 'Unknown',
+      reason: 'WaitingForController',
+      message: UNSEEN,
+      lastTransitionTime: '1970-01-01T00:00:00Z',
+    },
+  ],
+};
+
 export const TALOS_OPERATION: ResourceDefinition = {
   kind: 'TalosOperation',
   plural: 'talosoperations',
@@ -66,7 +95,7 @@ export const TALOS_OPERATION: ResourceDefinition = {
   description: 'One rotation or repair of one cluster. It runs once, like a Job.',
   spec: OperationResourceSpec,
   status: OperationResourceStatus,
-  initialStatus: pendingStatus(),
+  initialStatus: UNSEEN_STATUS,
   maxNameLength: 63,
   immutable: [
     'clusterRef',
@@ -111,7 +140,7 @@ export const TALOS_OPERATION: ResourceDefinition = {
     { name: 'Type', type: 'string', jsonPath: '.spec.type' },
     { name: 'Phase', type: 'string', jsonPath: '.status.phase' },
     { name: 'Stage', type: 'string', jsonPath: '.status.stage' },
-    { name: 'Reason', type: 'string', jsonPath: '.status.reason' },
+    conditionColumn('Reason', 'Complete', 'reason'),
     { name: 'Failing', type: 'string', jsonPath: '.status.caRotation.workloads[?(@.isFailing==true)].owner' },
     { name: 'Message', type: 'string', jsonPath: '.status.message', priority: 1 },
   ],

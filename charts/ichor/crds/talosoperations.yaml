@@ -37,7 +37,7 @@ spec:
           jsonPath: .status.stage
         - name: Reason
           type: string
-          jsonPath: .status.reason
+          jsonPath: .status.conditions[?(@.type=="Complete")].reason
         - name: Failing
           type: string
           jsonPath: .status.caRotation.workloads[?(@.isFailing==true)].owner
@@ -2000,8 +2000,13 @@ spec:
                 phase: Pending
                 stage: Pending
                 reason: Starting
-                message: not started
-                conditions: []
+                message: no controller has picked up this operation yet
+                conditions:
+                  - type: Complete
+                    status: Unknown
+                    reason: WaitingForController
+                    message: no controller has picked up this operation yet
+                    lastTransitionTime: "1970-01-01T00:00:00Z"
                 caRotation:
                   targets: []
                   certificates: []
@@ -2009,3 +2014,4 @@ spec:
                   inFlight: []
                   etcdRestarted: []
                 history: []
+                advice: No controller has picked up this operation yet. If this lasts, check that one is running and watches this namespace. The operation must be in the namespace of its TalosCluster.

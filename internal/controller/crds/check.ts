@@ -4,9 +4,7 @@ import { someNames } from '../../rotation/names.ts';
 import type { ControllerContext } from '../context.ts';
 import { pause } from '../queue.ts';
 import { crdGaps, type PublishedSchemas } from './compare.ts';
-
-/** The command that installs or upgrades the CRDs, which Helm does not upgrade. */
-export const APPLY_CRDS = 'kubectl apply --server-side --force-conflicts -f charts/ichor/crds';
+import { howToApplyCrds } from './install.ts';
 
 /** How soon outdated CRDs are checked again, and the work that waits for them is retried. */
 export const CRD_RECHECK_MS = 3_000;
@@ -85,5 +83,5 @@ export function startCrdCheck(context: ControllerContext): CrdCheck {
 }
 
 function problemText(gaps: readonly string[]): string {
-  return `the installed CRDs are outdated (${someNames(gaps)}). In a checkout of this release, run: ${APPLY_CRDS}`;
+  return `the installed CRDs are outdated (${someNames(gaps)}). ${howToApplyCrds()}`;
 }

@@ -85,7 +85,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await using site = await install();
     const leaked = await leakDuringSchedule(site);
 
-    await site.shell('kubectl apply -f docs/examples/leak-response.yaml');
+    await site.shell(`sed s/ichor-system/${site.namespace}/ docs/examples/leak-response.yaml | kubectl apply -f -`);
     await site.managed.until('rotate-everything', { reason: 'AwaitingCredentials' });
     const advice = await site.shell("kubectl get talosoperation rotate-everything -o jsonpath='{.status.advice}'");
     await site.shell(advice.match(/kubectl .* annotate talosoperation .*/)[0]);

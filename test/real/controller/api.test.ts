@@ -113,9 +113,11 @@ describeReal("Ichor's Kubernetes store and CRDs on a real API server", { tools: 
 
   it('accept the example manifests in the docs', async () => {
     const all = parse(await readFile('docs/examples/rotate-all.yaml', 'utf8'));
-    expect((await operations.create(all.metadata.name, all)).spec.type).toBe('rotation');
+    expect((await operations.create(all.metadata.name, { spec: all.spec })).spec.type).toBe('rotation');
     const example = parse(await readFile('docs/examples/ca-rotation.yaml', 'utf8'));
-    expect((await operations.create(example.metadata.name, example)).spec.caRotation?.targets).toHaveLength(4);
+    expect(
+      (await operations.create(example.metadata.name, { spec: example.spec })).spec.caRotation?.targets,
+    ).toHaveLength(4);
   });
 
   it.each([
