@@ -20,8 +20,6 @@ try {
     controlPlanes: 3,
     workers: 1,
     bootSeconds: 0.5,
-    settle: '2s',
-    stdio: 'inherit',
     say,
     signal: leaving.signal,
   };

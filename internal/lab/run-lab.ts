@@ -3,7 +3,7 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import { type Control, serveControl } from './control-server.ts';
 import { type Lab, type LabOptions, startLab } from './lab.ts';
 import { claimDirectory, crashPath, releaseDirectory, watchDirectory } from './lab-directory.ts';
-import type { LabController } from './management/controller.ts';
+import type { LabController, LabControllerOptions } from './management/controller.ts';
 import type { LabStatus } from './status.ts';
 
 /** A lab that serves a control socket, and removes its files when it is closed. */
@@ -19,8 +19,8 @@ export interface OpenLab extends AsyncDisposable {
 
 /** The options for a lab and the programs beside it. */
 export interface OpenLabOptions extends LabOptions {
-  /** Also runs a management API and the controller. `program` is the command that starts ichor. */
-  readonly controller?: { readonly program: readonly string[] };
+  /** Also runs a management API and the controller. */
+  readonly controller?: LabControllerOptions;
 }
 
 /** Claims the directory, starts a lab in it and listens on its control socket. Errors: {@link LabError}. */
@@ -45,7 +45,7 @@ export async function openLab(options: OpenLabOptions): Promise<OpenLab> {
     if (options.controller !== undefined) {
       // Load it on demand, so that other labs and commands do not pay for the validators.
       const { startLabController } = await import('./management/controller.ts');
-      controller = await startLabController(directory, options.controller.program);
+      controller = await startLabController(directory, options.controller);
       lab = withController(lab, controller);
     }
     control = await serveControl(lab, () => ended.resolve());

@@ -1,16 +1,23 @@
-import { spawn } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { type OperationResource, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
 import { openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { connectManagement, objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import type { Lab } from '../lab.ts';
+import { LabError } from '../lab-error.ts';
+import { runIchor } from '../management/processes.ts';
+import { LAB_CLUSTER, MANAGEMENT_KUBECONFIG, operationManifest, SETTLE_SECONDS } from '../management/set-up.ts';
 import { openLab } from '../run-lab.ts';
 import type { LabStatus } from '../status.ts';
 import { proveJoinSecrets } from './join-proofs.ts';
 import { prepareKeyProofs } from './key-proofs.ts';
+import { createNarrator, type StageTime } from './narrator.ts';
+import { exportBundle, followOperation, type Operator } from './operator.ts';
 import { clientsOf, type Proof, proveRotation } from './proofs.ts';
-import { type StageTime, watchStages } from './stage-watch.ts';
-import { kubeconfigCredentials, startTraffic, type Traffic, type TrafficReport } from './traffic.ts';
+import { kubeconfigCredentials, startTraffic, type TrafficReport } from './traffic.ts';
 
 /** How a demo is run. */
 export interface DemoOptions {
@@ -21,10 +28,6 @@ export interface DemoOptions {
   readonly controlPlanes: number;
   readonly workers: number;
   readonly bootSeconds: number;
-  /** The settle time to pass to `--settle`, such as `2s`. */
-  readonly settle: string;
-  /** Where `ichor` prints: the terminal of this process, or nowhere. */
-  readonly stdio: 'inherit' | 'ignore';
   readonly say: (line: string) => void;
   /** Stops the demo early and tears everything down. */
   readonly signal?: AbortSignal;
@@ -33,78 +36,105 @@ export interface DemoOptions {
 /** The result of a demo. */
 export interface DemoResult {
   readonly keys?: boolean | undefined;
-  /** Exit code of `ichor cluster rotate`. */
-  readonly exitCode: number;
-  /** The standard error of `ichor`, captured only if it was not shown on the terminal. */
-  readonly said: string;
-  readonly rotationMs: number;
   readonly stages: readonly StageTime[];
   readonly reboots: readonly { readonly machine: string; readonly times: number }[];
   readonly traffic: TrafficReport;
   readonly proofs: readonly Proof[];
-  /** True if the rotation completed, every check passed, no request failed and no write was lost. */
+  /** True if every check passed, no request failed and no write was lost. */
   readonly isWhole: boolean;
 }
 
+const NAME = 'demo';
+const ALL_SECRETS = { type: 'rotation', restartWorkloads: 'Needed', rotation: { compromised: true } };
+const BOTH_KEYS = { type: 'key-rotation', keyRotation: { targets: ['service-account', 'etcd-encryption'] } };
+
+/** Ends only a demo that hangs, even on an overloaded host. */
+const LIMIT_MINUTES = 25;
+
 /**
- * Starts a lab, sends steady traffic through all its API servers, and rotates all nine secrets with `ichor` in a child
- * process. Then it verifies the result and removes everything.
+ * Starts a lab with the controller, sends steady traffic through all its API servers, and rotates its secrets with a
+ * TalosOperation. Then it verifies the result and removes everything. Errors: {@link LabError} if the rotation does not
+ * complete.
  */
 export async function runDemo(options: DemoOptions): Promise<DemoResult> {
-  const folder = await mkdtemp(join(tmpdir(), 'ichor-demo-'));
+  const { controlPlanes, workers, bootSeconds, program, say } = options;
+  const late = AbortSignal.timeout(LIMIT_MINUTES * 60_000);
+  const signal = AbortSignal.any(options.signal ? [late, options.signal] : [late]);
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'ichor-demo-'));
+  const directory = join(folder.path, 'lab');
+  say(introduction(options));
   try {
-    const { controlPlanes, workers, bootSeconds } = options;
-    const directory = join(folder, 'lab');
-    await using open = await openLab({ directory, controlPlanes, workers, bootSeconds, talosVersion: '1.14.1' });
-    const status = (): LabStatus => open.lab.status();
-    options.say(introduction(options, status()));
-    return await rotate(options, directory, status);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
+    const size = { controlPlanes, workers, bootSeconds };
+    await using open = await openLab({ ...size, directory, talosVersion: '1.14.1', controller: { program } });
+    return await rotateUnderTraffic({ ...options, signal, lab: open.lab, folder: folder.path });
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw new LabError(
+      'refused',
+      late.aborted ? `the demo did not end within ${LIMIT_MINUTES} minutes` : 'the demo was stopped',
+    );
   }
 }
 
-async function rotate(options: DemoOptions, directory: string, status: () => LabStatus): Promise<DemoResult> {
-  const old = await bundleIn(directory);
-  const kubeconfig = join(directory, 'kubeconfig');
-  const planes = status().machines.filter((machine) => machine.role === 'controlplane');
+interface Run extends DemoOptions {
+  readonly signal: AbortSignal;
+  readonly lab: Lab;
+  readonly folder: string;
+}
+
+async function rotateUnderTraffic(run: Run): Promise<DemoResult> {
+  const { lab, keys } = run;
+  const old = await bundleIn(join(lab.directory, 'secrets.yaml'));
+  let kubeconfig = await readFile(join(lab.directory, 'kubeconfig'), 'utf8');
+  const planes = lab.status().machines.filter((machine) => machine.role === 'controlplane');
   const checks = [
-    ...(options.keys ? [] : [await prepareCaProofs(status, old)]),
-    await prepareKeyProofs(planes, () => readFile(kubeconfig, 'utf8'), old),
-    ...(options.keys ? [] : [(bundle: SecretsBundle) => proveJoinSecrets(planes, old, bundle)]),
+    ...(keys ? [] : [await prepareCaProofs(() => lab.status(), old)]),
+    await prepareKeyProofs(planes, async () => kubeconfig, old),
+    ...(keys ? [] : [(bundle: SecretsBundle) => proveJoinSecrets(planes, old, bundle)]),
   ];
   await using traffic = startTraffic({
     servers: planes.map(({ address, apiServerPort }) => `https://${address}:${apiServerPort}`),
-    credentials: kubeconfigCredentials(await readFile(kubeconfig, 'utf8')),
+    credentials: kubeconfigCredentials(kubeconfig),
   });
-  const following = followKubeconfig(kubeconfig, traffic);
-  const watch = watchStages(directory);
-  const begin = performance.now();
-  let ended: { readonly exitCode: number; readonly said: string };
-  try {
-    ended = await runIchor(options, directory);
-  } finally {
-    clearInterval(following);
-  }
-  const { exitCode, said } = ended;
-  const rotationMs = Math.round(performance.now() - begin);
-  const stages = await watch.stop();
-  traffic.use(kubeconfigCredentials(await readFile(kubeconfig, 'utf8')));
-  const bundle = await bundleIn(directory);
-  // Skip the checks if the rotation did not complete.
-  const proofs = exitCode === 0 ? (await Promise.all(checks.map((check) => check(bundle)))).flat() : [];
+  const { bundle, stages } = await rotate(run, (next) => {
+    kubeconfig = next;
+    traffic.use(kubeconfigCredentials(next));
+  });
+  const proofs = (await Promise.all(checks.map((check) => check(bundle)))).flat();
   const report = await traffic.stop();
   return {
-    keys: options.keys,
-    exitCode,
-    said,
-    rotationMs,
-    stages,
-    reboots: status().machines.map(({ name, reboots }) => ({ machine: name, times: reboots })),
+    ...{ keys, stages, proofs },
+    reboots: lab.status().machines.map(({ name, reboots }) => ({ machine: name, times: reboots })),
     traffic: report,
-    proofs,
-    isWhole: exitCode === 0 && proofs.every(({ holds }) => holds) && report.failed === 0 && report.lostWrites === 0,
+    isWhole: proofs.every(({ holds }) => holds) && report.failed === 0 && report.lostWrites === 0,
   };
+}
+
+/** Creates the operation, follows it, and returns the exported bundle. */
+async function rotate(
+  { lab, folder, keys, program, say, signal }: Run,
+  distribute: Operator['distribute'],
+): Promise<{ readonly bundle: SecretsBundle; readonly stages: readonly StageTime[] }> {
+  const kubeconfig = join(lab.directory, MANAGEMENT_KUBECONFIG);
+  using management = await connectManagement({ kubeconfig, env: {} });
+  const { client } = management;
+  const store = openKubernetesStore({ client }, LAB_CLUSTER);
+  const secret = (await store.readCluster()).spec.bundleSecretRef.name;
+  const narrator = createNarrator(lab.world, secret, say);
+  const selection = [LAB_CLUSTER.name, '--kubeconfig', kubeconfig, '--credentials-dir', folder];
+  const operator: Operator = {
+    ...{ lab, client, store, secret, narrator, folder, signal, distribute },
+    ichor: (command, ...flags) => runIchor(program, ['cluster', command, ...selection, ...flags], signal),
+  };
+  const manifest = operationManifest(NAME, keys ? BOTH_KEYS : ALL_SECRETS);
+  say(
+    `Clients read and write through all API servers while this operation replaces ${keys ? 'both keys' : 'all nine secrets'}:\n`,
+  );
+  say(stringify(manifest).replaceAll(/^(?=.)/gm, '  '));
+  const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, LAB_CLUSTER.namespace);
+  await followOperation(operator, await operations.create(NAME, manifest));
+  const stages = narrator.stages();
+  return { stages, bundle: await bundleIn(await exportBundle(operator)) };
 }
 
 async function prepareCaProofs(
@@ -117,75 +147,16 @@ async function prepareCaProofs(
     proveRotation({ machines: status().machines, bundle, old, new: await clientsOf(bundle, clock.now()) });
 }
 
-function argumentsOf({ keys, settle }: DemoOptions): string[] {
-  return [
-    'cluster',
-    ...(keys ? ['rotate-key'] : ['rotate', '--compromised']),
-    '--all',
-    '--yes',
-    '--follow',
-    '--settle',
-    settle,
-  ];
-}
-
-async function bundleIn(directory: string): Promise<SecretsBundle> {
-  const path = join(directory, 'secrets.yaml');
+async function bundleIn(path: string): Promise<SecretsBundle> {
   return (await openBundle(await readFile(path), { path })).bundle;
 }
 
-const LOOK_MS = 100;
-
-/** Switches the clients to the kubeconfig file whenever it changes, as users do after a hand-off. */
-function followKubeconfig(file: string, traffic: Traffic): NodeJS.Timeout {
-  let known = '';
-  async function look(): Promise<void> {
-    const text = await readFile(file, 'utf8').catch(() => known);
-    if (text === known) return;
-    known = text;
-    traffic.use(kubeconfigCredentials(text));
-  }
-  return setInterval(() => void look(), LOOK_MS);
-}
-
-/** Runs `ichor` until it exits. An abort is forwarded as SIGINT, which stops `ichor` between two steps. */
-function runIchor(
-  options: DemoOptions,
-  directory: string,
-): Promise<{ readonly exitCode: number; readonly said: string }> {
-  const { program, stdio, signal } = options;
-  const [command = '', ...first] = program;
-  const child = spawn(command, [...first, ...argumentsOf(options), '--dir', directory], {
-    stdio: ['ignore', stdio, stdio === 'inherit' ? 'inherit' : 'pipe'],
-  });
-  let said = '';
-  child.stderr?.on('data', (chunk: Buffer) => {
-    said += chunk.toString();
-  });
-  const onAbort = (): void => {
-    child.kill('SIGINT');
-  };
-  signal?.addEventListener('abort', onAbort, { once: true });
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (code) => {
-      signal?.removeEventListener('abort', onAbort);
-      resolve({ exitCode: code ?? 1, said });
-    });
-  });
-}
-
-function introduction(options: DemoOptions, { machines, directory }: LabStatus): string {
-  const { settle, bootSeconds, keys } = options;
-  const count = (role: string): number => machines.filter((machine) => machine.role === role).length;
+function introduction({ controlPlanes, workers, bootSeconds, keys }: DemoOptions): string {
   return [
-    `A lab of ${count('controlplane')} control planes and ${count('worker')} worker runs in ${directory}.`,
-    'Its nodes are simulated, but their APIs, certificates and handshakes are real.',
-    `To be quick, machines boot in ${bootSeconds} s and settles take ${settle.replace(/s$/, ' s')} (--settle); in production they take ${keys ? 'up to 65 minutes' : '120 s'}.`,
+    `Starting a lab of ${controlPlanes} control planes and ${workers} worker, a management API and "ichor controller".`,
+    'The nodes are simulated, but their APIs, certificates and handshakes are real.',
+    `To be quick, nodes boot in ${bootSeconds} s and settle times are ${SETTLE_SECONDS} s; in production they are ${keys ? 'up to 65 minutes' : '120 s'}.`,
     'npm run test:real rotates real Talos Linux (it needs Linux, root and Go).',
-    '',
-    `Steady clients read and write through all API servers while ichor replaces ${keys ? 'both keys' : 'all nine secrets'}:`,
-    `  ichor ${argumentsOf(options).join(' ')}`,
     '',
   ].join('\n');
 }

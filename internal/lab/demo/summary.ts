@@ -2,20 +2,14 @@ import type { DemoResult } from './demo.ts';
 
 /** Formats the result of a demo for the terminal, without a final newline. */
 export function demoSummary(result: DemoResult): string {
-  const { traffic, stages, reboots, proofs, rotationMs, exitCode, said, isWhole } = result;
+  const { traffic, stages, reboots, proofs, isWhole } = result;
   const failed = proofs.filter((proof) => !proof.holds);
   const width = Math.max(0, ...stages.map(({ stage }) => stage.length));
   return [
-    ...(proofs.length === 0 ? [] : ['Proofs:']),
+    'Proofs:',
     ...proofs.map(({ what, holds, found }) => `  ${holds ? 'yes' : 'NO '}  ${what}${holds ? '' : ` (${found})`}`),
     '',
-    `Rotation: ${exitCode === 0 ? 'complete' : `ended with exit code ${exitCode}`} after ${seconds(rotationMs)}`,
-    ...(said === ''
-      ? []
-      : said
-          .trimEnd()
-          .split('\n')
-          .map((line) => `  ${line}`)),
+    `Rotation: complete after ${seconds(stages.reduce((sum, { ms }) => sum + ms, 0))}`,
     ...stages.map(({ stage, ms }) => `  ${stage.padEnd(width)}  ${seconds(ms)}`),
     `Reboots: ${reboots.map(({ machine, times }) => `${machine} ${times}`).join(', ')}`,
     `Requests: ${traffic.requests} across all API servers; failed ${traffic.failed}, retried on another server ${traffic.retried}, acknowledged writes lost ${traffic.lostWrites}`,
@@ -25,7 +19,7 @@ export function demoSummary(result: DemoResult): string {
     '',
     isWhole
       ? `${result.keys ? 'Both keys' : 'All nine secrets'} were replaced, and no request failed.`
-      : `The demo failed: ${exitCode === 0 ? `${failed.length} checks failed` : 'the rotation did not end'}, ${traffic.failed} requests failed, ${traffic.lostWrites} writes were lost.`,
+      : `The demo failed: ${failed.length} checks failed, ${traffic.failed} requests failed, ${traffic.lostWrites} writes were lost.`,
   ].join('\n');
 }
 

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { SETTLE_SECONDS } from '../management/set-up.ts';
 import { openLab } from '../run-lab.ts';
 import type { DemoOptions } from './demo.ts';
 
@@ -12,7 +13,6 @@ export async function runUiDemo({
   controlPlanes,
   workers,
   bootSeconds,
-  settle,
   say,
   signal,
 }: DemoOptions): Promise<number> {
@@ -24,7 +24,9 @@ export async function runUiDemo({
   say(`To power off a node: npm run ichor -- lab break power-loss w1 --dir ${directory}`);
   say(`To power it on:      npm run ichor -- lab mend --dir ${directory}\n`);
   const [command = '', ...first] = program;
-  const child = spawn(command, [...first, 'ui', '--dir', directory, '--settle', settle], { stdio: 'inherit' });
+  const child = spawn(command, [...first, 'ui', '--dir', directory, '--settle', `${SETTLE_SECONDS}s`], {
+    stdio: 'inherit',
+  });
   signal?.addEventListener('abort', () => child.kill('SIGINT'), { once: true });
   const [code] = (await once(child, 'close')) as [number | null];
   return signal?.aborted ? 0 : (code ?? 1);

@@ -11,13 +11,19 @@ import type { ControllerStatus } from '../status.ts';
 import { createManagementApi, type ManagementApi } from './api.ts';
 import { runIchor, supervise } from './processes.ts';
 import { serveManagement } from './server.ts';
-import { LAB_CLUSTER, operationManifest, SETTLE_SECONDS } from './set-up.ts';
+import { LAB_CLUSTER, MANAGEMENT_KUBECONFIG, operationManifest, SETTLE_SECONDS } from './set-up.ts';
 
 const CONTEXT = 'ichor-lab';
-const KUBECONFIG = 'management.kubeconfig';
 
 /** Ends only a start that hangs, even on an overloaded host. */
 const START_MS = 120_000;
+
+export interface LabControllerOptions {
+  /** The command that starts ichor. */
+  readonly program: readonly string[];
+  /** The age identity that opens the lab's bundle, if it is a copy of an encrypted one. */
+  readonly identity?: string | undefined;
+}
 
 /** A management API, and the controller that runs against it. */
 export interface LabController {
@@ -29,16 +35,19 @@ export interface LabController {
  * Starts a management API and `ichor controller`, and registers the lab in `directory` as a user would. Resolves when
  * the controller has reported on the cluster. Errors: {@link LabError}.
  */
-export async function startLabController(directory: string, program: readonly string[]): Promise<LabController> {
+export async function startLabController(
+  directory: string,
+  { program, identity }: LabControllerOptions,
+): Promise<LabController> {
   const { namespace, name } = LAB_CLUSTER;
-  const kubeconfig = join(directory, KUBECONFIG);
+  const kubeconfig = join(directory, MANAGEMENT_KUBECONFIG);
   const log = join(labFolder(directory), 'controller.log');
   const example = join(labFolder(directory), 'rotate-all.yaml');
   const clock = createSystemClock();
   const api = createManagementApi(clock, namespace);
   await using stack = new AsyncDisposableStack();
   const server = stack.use(await serveManagement(api, { context: CONTEXT, namespace }));
-  await keepOutOfGit(directory, { ignore: [`${KUBECONFIG}*`], plain: [] });
+  await keepOutOfGit(directory, { ignore: [`${MANAGEMENT_KUBECONFIG}*`], plain: [] });
   await writePrivate(kubeconfig, server.kubeconfig);
   await writePrivate(
     example,
@@ -49,7 +58,8 @@ export async function startLabController(directory: string, program: readonly st
   const flags = ['--listen', '127.0.0.1:0', '--settle', `${SETTLE_SECONDS}s`];
   const { fd } = stack.use(await open(log, 'a', 0o600));
   const controller = stack.use(supervise([...program, 'controller', ...access, ...flags], fd));
-  await runIchor(program, ['cluster', 'register', name, '--dir', directory, '--yes', ...access]);
+  const source = ['--dir', directory, ...(identity === undefined ? [] : ['--identity', identity])];
+  await runIchor(program, ['cluster', 'register', name, ...source, '--yes', ...access]);
   await untilReported(api, clock, log);
 
   const started = stack.move();

@@ -5,7 +5,10 @@ import type { Fields } from '../../store/kubernetes/objects.ts';
 /** The TalosCluster that a lab is registered as. The guides and examples use the same names. */
 export const LAB_CLUSTER = { namespace: 'ichor-system', name: 'prod' } as const;
 
-/** The `--settle` of a lab's controller. */
+/** The file in a lab's directory that gives access to its management API. */
+export const MANAGEMENT_KUBECONFIG = 'management.kubeconfig';
+
+/** The `--settle` of a lab's controller and of the demo. */
 export const SETTLE_SECONDS = 2;
 
 /** The manifest of a TalosOperation for the lab. */

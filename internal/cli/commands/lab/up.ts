@@ -113,7 +113,7 @@ function optionsOf(invocation: Invocation, directory: string, rehearsal: Rehears
     workers: workers ?? Math.min(rehearsal?.workers ?? 1, MAX_WORKERS),
     talosVersion: versionOf(text(options, 'talos') ?? rehearsal?.talosVersion ?? '1.14'),
     bootSeconds: numberOf(invocation, 'bootSeconds', '--boot-seconds') ?? (hasController ? 0.5 : 5),
-    ...(hasController && { controller: { program: environment.program } }),
+    ...(hasController && { controller: { program: environment.program, identity: text(options, 'identity') } }),
     ...(rehearsal === undefined ? {} : { blueprint: rehearsal.blueprint }),
   };
 }
