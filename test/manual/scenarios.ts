@@ -1,8 +1,10 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../real/controller/management.ts';
 import { startReplica } from '../real/controller/replica.ts';
 import { toolPath } from '../tools/tools.ts';
-import { excerpt, type Outputs, onTerminal } from './blocks.ts';
+import { excerpt, type Outputs } from './blocks.ts';
 import type { Terminal } from './terminal.ts';
 
 /** A scenario runs the commands of one documentation page on a lab, and returns the output for the page's blocks. */
@@ -105,7 +107,7 @@ async function block(terminal: Terminal): Promise<Outputs> {
 }
 
 /**
- * Runs the commands of the controller guide. It skips the Helm chart and `--merge`, because here the controller is a
+ * Runs the commands of the controller guide. It skips the Helm chart, because here the controller is a
  * local process beside a real API server.
  */
 async function controller(terminal: Terminal): Promise<Outputs> {
@@ -121,13 +123,14 @@ async function controller(terminal: Terminal): Promise<Outputs> {
   await kubectl('wait taloscluster/prod --for=condition=Ready --timeout=5m');
   const registered = await kubectl('get talosclusters');
   await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --restart-policy needed --dry-run');
-  await kubectl('apply -f docs/examples/rotate-all.yaml');
+  const guide = await readFile(join(terminal.home, 'docs/guides/controller.md'), 'utf8');
+  await terminal.run(/^kubectl [^\n]*<<EOF\n.*?\nEOF\n/ms.exec(guide)?.[0] ?? 'false');
   await kubectl(`wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=1h`);
-  const awaiting = await kubectl(`get talosoperation rotate-all -o jsonpath='{.status.advice}'`);
+  await kubectl(`get talosoperation rotate-all -o jsonpath='{.status.advice}'`);
   await terminal.follow('ichor cluster bundle-export prod -n ichor-system');
-  await terminal.run('ichor cluster credentials prod -n ichor-system --acknowledge');
+  await terminal.follow('ichor cluster credentials prod -n ichor-system --acknowledge');
   await kubectl('wait talosoperation/rotate-all --for=condition=Complete --timeout=1h');
   await terminal.follow('ichor cluster bundle-export prod -n ichor-system');
   await kubectl('wait taloscluster/prod --for=condition=Healthy --timeout=1h');
-  return { registered, awaiting: onTerminal(awaiting), completed: await kubectl('get talosoperations') };
+  return { registered, completed: await kubectl('get talosoperations') };
 }

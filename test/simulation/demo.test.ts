@@ -31,7 +31,7 @@ describe('the demo', () => {
     ];
     assert.match(output, new RegExp(story.join('.*'), 's'));
     assert.match(output, /Completed the hand-off/);
-    assert.equal(new Set(output.match(/boot ID \w{8} -> \w{8}/g)).size, 6);
+    assert.equal(new Set(output.match(/cp\d rebooted: boot ID \S+ -> \S+/g)).size, 6);
     assert.doesNotMatch(output, /[A-Za-z0-9+/]{40}/);
     assert.equal(result.proofs.length, 13 + 10 + 7);
     assert.deepEqual(

@@ -33,8 +33,8 @@ export function createNarrator(world: World, secret: string, say: (line: string)
     if (stage !== begun.at(-1)?.stage) {
       begun.push({ stage, at: performance.now() });
       reasons.clear();
-    }
-    if (!reasons.has(reason)) print(reason === stage ? stage : `${stage}: ${reason}`);
+      print(`Stage ${stage}`);
+    } else if (!reasons.has(reason)) print(`  ${reason}`);
     reasons.add(reason);
   }
 
@@ -49,7 +49,7 @@ export function createNarrator(world: World, secret: string, say: (line: string)
   function reboots(): void {
     for (const { name, bootId } of world.machines()) {
       const before = bootIds.get(name) ?? bootId;
-      if (before !== bootId) pointOut(`${name} rebooted: boot ID ${before.slice(0, 8)} -> ${bootId.slice(0, 8)}`);
+      if (before !== bootId) pointOut(`${name} rebooted: boot ID ${before} -> ${bootId}`);
       bootIds.set(name, bootId);
     }
   }

@@ -53,10 +53,11 @@ export async function followOperation(operator: Operator, created: OperationReso
     signal,
     doing: `watch ${name}`,
   })) {
-    const { status } = object;
+    const { metadata, status } = object;
     if (status === undefined) continue;
     narrator.observe(status, Object.keys((await secrets.get(secret))?.data ?? {}));
-    if (status.phase === 'Completed') return;
+    // The controller removes the rotation's records before its finalizer.
+    if (status.phase === 'Completed' && !metadata.finalizers?.length) return;
     // The controller retries a failed call by itself.
     if (status.phase === 'Paused' && status.reason !== 'CallFailed')
       throw new LabError('refused', `the operation is blocked (${status.reason}): ${status.message}`);
@@ -76,14 +77,11 @@ async function killController(
   { lab, store, narrator, signal }: Operator,
   status: OperationResourceStatus,
 ): Promise<void> {
-  const { etcdRebooting: node, etcdRebootBootID: bootId = '' } = status.caRotation;
   const pidOf = (): number | undefined => lab.status().controller?.pid;
   const killed = pidOf();
   if (killed === undefined) throw new LabError('refused', 'the controller exited by itself');
   process.kill(killed, 'SIGKILL');
-  narrator.pointOut(
-    `Killed the controller (SIGKILL) while ${node} reboots. The status has its boot ID ${bootId.slice(0, 8)}`,
-  );
+  narrator.pointOut(`Killed the controller (SIGKILL) during the reboot of ${status.caRotation.etcdRebooting}`);
   const holder = await store.leaseHolder();
   await until(signal, () => ![killed, undefined].includes(pidOf()));
   narrator.pointOut("Started the controller again. It waits for the old one's Lease to expire");

@@ -41,8 +41,14 @@ export async function serveUser(api: ObjectApi, user: ApiUser, request: Request,
     send(response, told);
     return;
   }
+  const warn = (text: string): void =>
+    void response.appendHeader('warning', `299 - ${JSON.stringify(text.replaceAll(/[^ -~]/g, '?'))}`);
   const contentType = mediaTypeOf(request) || undefined;
-  serveObjects(api, { method, path, query, body: body.value, contentType, user }, { response, form: formOf(accept) });
+  serveObjects(
+    api,
+    { method, path, query, body: body.value, contentType, user, warn },
+    { response, form: formOf(accept) },
+  );
 }
 
 interface Wanted {

@@ -49,12 +49,13 @@ function prepare(type: ResourceType, validator: Validator, sent: CustomObject, a
   const before: CustomObject | undefined = attempt.before;
   if (request.contentType === 'application/strategic-merge-patch+json')
     return { refusal: failure(415, 'UnsupportedMediaType', 'a custom resource takes no strategic merge patch') };
-  const { unknown } = normalize(validator.schema, sent);
+  const unknown = normalize(validator.schema, sent).unknown.map((path) => `unknown field "${path}"`);
   if (unknown.length > 0 && request.query.fieldValidation === 'Strict') {
-    const why = `strict decoding error: ${unknown.map((path) => `unknown field "${path}"`).join(', ')}`;
+    const why = `strict decoding error: ${unknown.join(', ')}`;
     const message = `${type.kind} in version "${version}" cannot be handled as a ${type.kind}: ${why}`;
     return { refusal: failure(400, 'BadRequest', message) };
   }
+  if (request.query.fieldValidation !== 'Ignore') for (const text of unknown) request.warn?.(text);
   const wanted = before && subresource ? { ...before, status: sent.status } : { ...sent, status: before?.status };
   const { object } = normalize(validator.schema, wanted);
   const problem = validator.problemIn(object, before);

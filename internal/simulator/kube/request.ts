@@ -14,6 +14,8 @@ export interface ApiRequest {
   readonly contentType?: string | undefined;
   /** The user who sent the request. Defaults to an administrator. */
   readonly user?: ApiUser | undefined;
+  /** Adds a Warning header to the reply. */
+  readonly warn?: (text: string) => void;
 }
 
 /** An API server's reply. The body is JSON, or text for health checks. */

@@ -29,8 +29,8 @@ async function lab(...argv: readonly string[]): Promise<CliRun> {
   return runInProcess(['lab', ...argv], { directory });
 }
 
-async function up(): Promise<LabStatus> {
-  const run = await runInProcess(['lab', 'up', directory, ...SMALL, '-o', 'json']);
+async function up(...flags: readonly string[]): Promise<LabStatus> {
+  const run = await runInProcess(['lab', 'up', directory, ...SMALL, ...flags, '-o', 'json']);
   assert.equal(run.code, 0, run.stderr);
   return JSON.parse(run.stdout) as LabStatus;
 }
@@ -55,6 +55,27 @@ function isGone(pid: number): boolean {
 }
 
 describeReal('ichor lab', { loopback: true }, () => {
+  it('registers the lab with a controller, and ends that with the lab', async () => {
+    const { controller } = await up('--controller');
+    assert.ok(controller?.pid);
+    const run = await runInProcess(['operation', 'list', '--cluster', 'prod', '--kubeconfig', controller.kubeconfig]);
+    assert.equal(run.code, 0, run.stderr);
+    assert.equal(statSync(controller.kubeconfig).mode & 0o777, 0o600);
+
+    await lab('down');
+
+    assert.ok(isGone(controller.pid));
+    assert.ok(!existsSync(directory));
+  });
+
+  it('leaves no controller behind when the lab is killed', async () => {
+    const { pid, controller } = await up('--controller');
+
+    process.kill(pid, 'SIGKILL');
+
+    await until('the controller has exited', () => isGone(controller?.pid ?? process.pid));
+  });
+
   it('adds, moves, renames and replaces a worker, but refuses to replace the only control plane', async () => {
     await up();
     const isReady = async (name: string) =>
