@@ -5,7 +5,9 @@ import type { Observation } from '../observation.ts';
 /** Whether control planes are cordoned and drained before a reboot. On a single node, pods have nowhere to go. */
 export function drainsNodes({ operation, machines }: Pick<Observation, 'operation' | 'machines'>): boolean {
   const { drain = 'Auto' } = operation.spec;
-  return drain === 'Auto' ? machines.length > 1 : drain === 'Always';
+  if (drain !== 'Auto') return drain === 'Always';
+  // A drain that has begun continues if the only other node fails, because its pods are already stopping.
+  return machines.length > 1 || operation.status.caRotation.drainStartedAt !== undefined;
 }
 
 /** How long a drain may go without progress. */

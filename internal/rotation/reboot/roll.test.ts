@@ -333,6 +333,12 @@ describe('the drain of a control plane before its reboot', () => {
     });
   });
 
+  it('continues if the only other node fails', () => {
+    const options = { controlPlanes: 1, workers: 1, leader: 'cp1', except: { w1: { unknown: 'unreachable' } } };
+
+    expect(decide(draining(10, { ...options, kubernetes: pods({ pod: 'default/db-0' }) })).effect.kind).toBe('drain');
+  });
+
   it('asks once more after the deadline if this process has not seen the refusal', () => {
     const kubernetes = pods({ pod: 'default/db-0' });
 
