@@ -105,6 +105,8 @@ describe('progress', () => {
     drain.pass(101);
     expect(await drain.steps(2, [db('R1', GUARDED)])).toEqual(['evict db-0', 'uncordon']);
     expect(drain.status.drainStall.message).toBe('default/db-0 is held by the API server (denied)');
+    expect(await drain.step([db('R1', GUARDED)])).toBe('blocked');
+    expect(await drain.step([db('R1')])).toBe('cordon');
   });
 
   it('is a pod that ends although its eviction was refused, as that of a migrated VM does', async () => {

@@ -56,7 +56,10 @@ export function withoutAttempts(operation: TalosOperation, node: string): Status
   return { drainAttempts: others.length > 0 ? others : undefined };
 }
 
-/** Blocks before another drain while the workloads that stalled the first are down, and always after the second. */
+/**
+ * Blocks before a third drain. It also saves the second while a workload that stalled the first is still down, or a dry
+ * run of its eviction is still refused.
+ */
 export function stalled(context: Context, node: string): Decision | undefined {
   const { operation, reboot } = context.observation;
   const { drainStall, drainStartedAt } = context.status;
@@ -66,7 +69,7 @@ export function stalled(context: Context, node: string): Decision | undefined {
   const isCause = ({ owner }: { readonly owner: string }): boolean => stall?.causes.includes(owner) === true;
   const [held, awaited] = [pods.filter(isCause), down.filter(isCause)];
   const isFinal = isOutOfAttempts(operation, node);
-  if (!isFinal && awaited.length === 0) return undefined;
+  if (!isFinal && awaited.length === 0 && !held.some(({ refusal }) => refusal)) return undefined;
 
   const { remedies } = held.length === 0 && awaited.length > 0 ? notBack(context, awaited) : remediesFor(context, held);
   const again = run('Drain the node again, once the cause is fixed. With kubectl, set spec.paused and unset it.', [
