@@ -104,17 +104,14 @@ function Confirmation({
       <Heading slot="title">{question}</Heading>
       {details}
       <p>{children}</p>
-      <div className="stack modal-foot">
-        {' '}
-        <Failure error={action.error} />
-        <div className="row end">
-          <Button slot="close" className="button">
-            Cancel
-          </Button>
-          <ActionButton action={action} variant={variant} work={() => work().then(close)}>
-            {label}
-          </ActionButton>
-        </div>
+      <Failure error={action.error} />
+      <div className="row end">
+        <Button slot="close" className="button">
+          Cancel
+        </Button>
+        <ActionButton action={action} variant={variant} work={() => work().then(close)}>
+          {label}
+        </ActionButton>
       </div>
     </>
   );

@@ -141,7 +141,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
           </TextField>
         </>
       )}
-      <div className="stack modal-foot">
+      <div className="stack modal-foot pinned">
         <Failure error={action.error} />
         <div className="row end">
           <Button className="button" onPress={() => setTargets(hasAll ? [] : ALL)}>
