@@ -82,8 +82,8 @@ export interface LaneContext {
   readonly interrupted?: AbortSignal | undefined;
   /** Reads the current audit log. */
   audit(): Promise<readonly AuditLine[]>;
-  /** Reads the current bundle, or another bundle file that is encrypted in the same way. */
-  bundle(path?: string): Promise<SecretsBundle>;
+  /** Reads the current bundle. */
+  bundle(): Promise<SecretsBundle>;
   /** The value of `--reboots` for the steps `etcd` and `all`. */
   readonly reboots?: string | undefined;
   readonly power: Power | undefined;

@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
 import { TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
-import { openBundle } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
 import { readAudit } from '../../lane/audit.ts';
 import { endpointsInTalosconfig } from '../../lane/endpoints.ts';
@@ -8,7 +7,6 @@ import type { LaneTarget } from '../../lane/lane.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
 import { type Invocation, text } from '../command.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
-import { credentialsOf } from '../open-cluster.ts';
 import { type OpenedTarget, selectionOf } from '../open-target.ts';
 
 /**
@@ -28,10 +26,7 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
   const common: Pick<LaneTarget, 'kind' | 'readContext' | 'bundle'> = {
     kind,
     readContext,
-    async bundle(file) {
-      if (file === undefined) return (await store.readBundle()).bundle;
-      return (await openBundle(await readFile(file), { path: file, ...(await credentialsOf(invocation)) })).bundle;
-    },
+    bundle: async () => (await store.readBundle()).bundle,
   };
   if (target.kind === 'controller') return { ...common, ...throughController(invocation, target) };
   return {

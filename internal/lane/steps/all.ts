@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
-import { exportFingerprint } from '../../../pkg/bundle/index.ts';
+import { exportFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
@@ -84,17 +84,15 @@ async function checkEarlierSnapshot({ ichor, memory, reports }: LaneContext, che
   }
 }
 
-/** Checks that an export after the rotation matches the cluster's current bundle, then deletes the export. */
+/**
+ * Checks that an export after the rotation matches the cluster's current bundle. It goes through a pipe, because Ichor
+ * would take an export to a file for the owner's backup.
+ */
 async function checkExport(context: LaneContext, checks: Checks): Promise<void> {
-  const path = join(context.reports, 'secrets-exported.yaml');
-  try {
-    const { code, output } = await context.ichor.run(['cluster', 'bundle-export', '--to', path]);
-    checks.that('the bundle can be exported', code === 0, code === 0 ? 'mode 0600' : lastLine(output));
-    if (code !== 0) return;
-    const exported = exportFingerprint(await context.bundle(path));
-    const isCurrent = exported === exportFingerprint(await context.bundle());
-    checks.that('the export matches the rotated bundle', isCurrent, exported.slice(0, 16));
-  } finally {
-    await rm(path, { force: true });
-  }
+  const { code, stdout } = await context.ichor.run(['cluster', 'bundle-export', '--format', 'talosctl', '--to', '-']);
+  checks.that('the bundle can be exported', code === 0, `exit code ${code}`);
+  if (code !== 0) return;
+  const exported = exportFingerprint((await openBundle(Buffer.from(stdout), { path: 'the export' })).bundle);
+  const isCurrent = exported === exportFingerprint(await context.bundle());
+  checks.that('the export matches the rotated bundle', isCurrent, exported.slice(0, 16));
 }

@@ -442,7 +442,7 @@ describe('the "all" step of `ichor cluster verify`', () => {
         }
         if (command === 'etcd backup') return 0;
         if (command === 'cluster bundle-export') {
-          await writeFile(args[args.indexOf('--to') + 1] ?? '', bundleFixture('secrets-v1.14.txt'));
+          run.print(Buffer.from(bundleFixture('secrets-v1.14.txt')).toString());
           return 0;
         }
         await rotateEtcdWell(world, run);
