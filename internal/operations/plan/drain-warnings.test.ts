@@ -17,7 +17,7 @@ const STRICT = budgetFor({ name: 'db', index: '0' }, 1, 1);
 const db = (layout, options) => replicasOf('db', layout, options);
 
 /** What a plan says about these objects without `--verbose`. */
-async function warned(parts, spec = {}, nodes = Infinity) {
+async function warned(parts, spec = {}, nodes = Infinity, spared = []) {
   const { operation, machines, ...rest } = anObservation({});
   const observation = {
     ...rest,
@@ -27,6 +27,8 @@ async function warned(parts, spec = {}, nodes = Infinity) {
   const { notes: all } = await drainWarnings(
     { session: { anyKube: (_, work) => work(clientOf(...parts)) } },
     observation,
+    false,
+    spared,
   );
   return all
     .filter(({ rank }) => rank !== 'background')
@@ -113,6 +115,11 @@ it('a rotation plan says that a drain waits for the operator that owns a budget'
   const [budget] = STRICT.poddisruptionbudgets;
   const owned = { ...budget, metadata: { ...budget.metadata, ownerReferences: [CLUSTER] } };
   expect(await warned([db('R1'), { poddisruptionbudgets: [owned] }])).toMatch(/^The drain waits for an operator/);
+});
+
+it('a rotation plan announces no downtime on a node that is not expected to reboot', async () => {
+  const text = await warned([db('R1'), replicasOf('dns', 'R2')], {}, Infinity, ['cp1']);
+  expect(text).toBe('Down while they start on another node: default/dns.');
 });
 
 it('a rotation plan announces no block for a skipped workload, but its outage', async () => {

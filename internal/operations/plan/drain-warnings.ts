@@ -25,11 +25,13 @@ import type { ClusterView } from '../cluster-view.ts';
 /**
  * Warns about the nodes that will reboot: their storage, workloads that would not come back, pods and data that a drain
  * would destroy, and PodDisruptionBudgets that would block it. `drainMs` is what the workloads add to each reboot.
+ * It announces no downtime on the `spared` nodes, which are not expected to reboot.
  */
 export async function drainWarnings(
   { session, store }: Pick<ClusterView, 'session'> & { readonly store: ClusterStore },
   observation: Observation,
   rebootsWorkers = false,
+  spared: readonly string[] = [],
 ): Promise<{ readonly notes: Note[]; readonly drainMs: number }> {
   const { machines, operation, now } = observation;
   const planes = machines.filter(({ role }) => role === 'controlplane');
@@ -70,7 +72,7 @@ export async function drainWarnings(
       ? [...evictionNotes(operation, risks, atStake), ...stopNotes(observation, atStake)]
       : []),
     ...storageNotes(observation, risks, systems),
-    ...outageNotes(observation, atStake),
+    ...outageNotes(observation, atStake, spared),
   ];
   return { notes: all, drainMs: machines.length > 1 ? Math.round(movesMs(operation, atStake) / nodes.length) : 0 };
 }
@@ -84,7 +86,11 @@ function isStartingAlone({ state, replicas }: DrainedPod): boolean {
   return state === 'starting' && replicas?.ready === 0 && replicas.here.length === replicas.size;
 }
 
-function outageNotes({ machines, operation }: Observation, pods: readonly DrainedPod[]): Note[] {
+function outageNotes(
+  { machines, operation }: Observation,
+  pods: readonly DrainedPod[],
+  spared: readonly string[],
+): Note[] {
   const isAwaited = ({ owner }: DrainedPod): boolean => machines.length > 1 && !isExpendable(operation, owner);
   const isGuarded = (pod: DrainedPod): boolean => isAwaited(pod) && operation.spec.drain !== 'Never';
   const { outage, majority, degraded, turns } = Object.groupBy(
@@ -95,7 +101,8 @@ function outageNotes({ machines, operation }: Observation, pods: readonly Draine
       return cost === 'degraded' && !isGuarded(pod) ? 'majority' : cost;
     },
   );
-  const { moving, waiting } = Object.groupBy(outage ?? [], (pod) =>
+  const expected = (outage ?? []).filter(({ node }) => !spared.includes(node));
+  const { moving, waiting } = Object.groupBy(expected, (pod) =>
     wayOf(operation, pod) === 'moves' ? 'moving' : 'waiting',
   );
   const sealed = pods.filter(({ product }) => product.startsSealed);

@@ -245,7 +245,7 @@ async function findingsFor(
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const reboots = plan.reboots.atMost > 0;
   const drains = reboots
-    ? await drainWarnings({ session: view.session, store }, observation, plan.rebootsWorkers)
+    ? await drainWarnings({ session: view.session, store }, observation, plan.rebootsWorkers, sparedNodes(plan))
     : undefined;
   const { bundle } = await store.readState();
   const lastBackupAt = (await readBackups(store)).at(-1)?.takenAt ?? null;
@@ -282,6 +282,11 @@ async function findingsFor(
     podsToRestart: dependents.pods ?? [],
     workloads,
   };
+}
+
+/** The control planes that are not expected to reboot. A reboot for a join secret spares none. */
+function sparedNodes({ ca, reboots }: Plan): string[] {
+  return reboots.atLeast === ca?.reboots.atLeast ? ca.stages.flatMap(({ mayBeSpared = [] }) => mayBeSpared) : [];
 }
 
 async function observeForPlan(facts: Facts, request: RotationRequest): Promise<Observation> {
