@@ -34,7 +34,7 @@ describe('output that is longer than the screen', () => {
 
     expect(text).toMatch(/^Plan: rotate talos, etcd.*\n {2}Accepting /);
     expect(text.split('\nWarnings:\n')[1]).toBe(
-      `${warnings.map((each) => `  - ${each}\n`).join('')}\nLast etcd backup: none by Ichor. To take one, run: ichor etcd backup now`,
+      `${warnings.map((each) => `  - ${each}\n`).join('')}Last etcd backup: none by Ichor. To take one, run: ichor etcd backup now`,
     );
     for (const { address } of compromised ? plan.value.nodes : []) expect(text).toContain(`${address} `);
     expect(planText(plan, { verbose: true })).toContain('For every cluster.');

@@ -86,7 +86,7 @@ describeReal('ichor cluster rotate, on a lab', { loopback: true }, () => {
 
     expect(plan).toMatch(/6 to 9 reboots.*Last etcd backup: none.*Dry run: the nodes accept/s);
     expect(plan.trimEnd().split('\n').length, plan).toBeLessThanOrEqual(45);
-    expect(/Warnings:\n(.*?)\n\n/s.exec(plan)?.[1].split('\n').length, plan).toBeLessThanOrEqual(5);
+    expect(/Warnings:\n(.*?)\nLast etcd backup/s.exec(plan)?.[1].split('\n').length, plan).toBeLessThanOrEqual(5);
 
     const start = 'cluster rotate --only kubernetes-aggregator';
     const stop = new AbortController();

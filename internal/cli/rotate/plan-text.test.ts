@@ -10,7 +10,7 @@ function section(text: string, title: string): string[] {
   const lines = text.split('\n');
   const from = lines.indexOf(title) + 1;
   assert.ok(from > 0, text);
-  const to = lines.indexOf('', from);
+  const to = lines.findIndex((line, at) => at >= from && !line.startsWith(' '));
   return lines.slice(from, to < 0 ? undefined : to);
 }
 

@@ -123,7 +123,7 @@ describe('ichor cluster rotate', () => {
     exited(await ichor('cluster rotate-key --await-approval --yes'), 'handoff');
 
     exited(await ichor('cluster rotate --only talos-token --yes'), 'refused');
-    expect(exited(await ichor('cluster rotate --approve'))).toMatch(/etcd-encryption +replaced/);
+    expect(exited(await ichor('cluster rotate --approve'))).toContain('The encryption key was replaced.');
   });
 
   it('changes nothing in a dry run', async () => {
@@ -170,7 +170,7 @@ describe('a rotation of the service-account key before Talos 1.14', () => {
     const cluster = await aCluster(3, OLD_TALOS);
     const rotate = 'cluster rotate --only service-account --compromised --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
-    expect(plan).toMatch(/invalidates every token.*About 45 s.*restarts: 3 times.*there is an outage/s);
+    expect(plan).toMatch(/invalidates every token.*About 3 min.*restarts: 3 times.*there is an outage/s);
     expect(plan).not.toMatch(/Do not roll back|for reading/);
 
     await cluster.interrupted(
