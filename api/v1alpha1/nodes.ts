@@ -96,6 +96,7 @@ export const REBOOT_STATUS_FIELDS = {
         owner: z.string(),
         ready: z.int().positive(),
         unready: z.array(z.string()).optional(),
+        elsewhere: z.array(z.string()).optional(),
         apiVersion: z.string().optional(),
         pods: z.int().positive().optional(),
       }),

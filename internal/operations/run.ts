@@ -73,24 +73,29 @@ export async function driveOperation(options: DriveOptions, name: string): Promi
     return runOperation({ engine, clock, name, signal, onLook: look });
   }
 
-  /** Readmits and uncordons the node that the run leaves behind. A failure does not change how the run has ended. */
-  async function release({ status: { caRotation } }: TalosOperation): Promise<void> {
-    const node = heldNode(caRotation);
+  /** Readmits and uncordons the node that the run leaves behind. Like any effect, that needs the lock and the claim. */
+  async function release(): Promise<void> {
+    const status = options.hasSuccessor ? undefined : (await ports.store.readOperation(name))?.status.caRotation;
+    const node = status && heldNode(status);
     if (node === undefined) return;
-    const limitMs = hasTimedOut(signal) && caRotation.etcdRebooting !== undefined ? REBOOT_MS : RELEASE_MS;
+    const limitMs = hasTimedOut(signal) && status?.etcdRebooting !== undefined ? REBOOT_MS : RELEASE_MS;
     say?.(`Returning ${node} to service first. Ichor waits at most ${limitMs / 1_000} s for that.`);
     releasing = AbortSignal.timeout(limitMs);
     const end = clock.monotonic() + limitMs;
     const look = (each: Reconciled): Promise<boolean> => record(each).then(() => clock.monotonic() >= end);
-    await runOperation({ engine: { reconcile: engine.release }, clock, name, onLook: look }).catch((error: unknown) =>
-      say?.(`Could not release ${node}: ${messageOf(error)}`),
-    );
+    await runOperation({ engine: { reconcile: engine.release }, clock, name, onLook: look });
+  }
+
+  /** A failed release does not change how the run has ended. */
+  function warn(error: unknown): void {
+    if (releasing !== undefined) say?.(`The node may still be cordoned: ${messageOf(error)}`);
   }
 
   try {
-    // The signal may interrupt a wait inside `onLook`.
-    const end = await run().catch((error: unknown) => (signal.aborted ? ('detached' as const) : Promise.reject(error)));
-    if (last && (end === 'detached' || end === 'stopped') && !options.hasSuccessor) await release(last.operation);
+    const end = await run()
+      // The signal may interrupt a wait inside `onLook`.
+      .catch((error: unknown) => (signal.aborted ? ('detached' as const) : Promise.reject(error)))
+      .finally(() => release().catch(warn));
     return { end, operation: last?.operation, observation: last?.observation };
   } finally {
     engine.close();

@@ -111,9 +111,14 @@ export function isCordonedByUs({ node }: MachineObservation): boolean {
   return node.known && node.value?.cordonedByUs === true;
 }
 
+/** The nodes, including the workers that are set aside. */
+export function everyNode({ observation, setAside = [] }: Context): MachineObservation[] {
+  return [...observation.machines, ...setAside];
+}
+
 /** The nodes that this operation has cordoned, including a worker that was excluded afterwards. */
-export function cordonedByUs({ observation, setAside = [] }: Context): MachineObservation[] {
-  return [...observation.machines, ...setAside].filter(isCordonedByUs);
+export function cordonedByUs(context: Context): MachineObservation[] {
+  return everyNode(context).filter(isCordonedByUs);
 }
 
 /** The first result of `ask` that is not `undefined`. Later items are skipped. */

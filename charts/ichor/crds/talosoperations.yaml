@@ -1014,6 +1014,10 @@ spec:
                             type: array
                             items:
                               type: string
+                          elsewhere:
+                            type: array
+                            items:
+                              type: string
                           apiVersion:
                             type: string
                           pods:

@@ -50,6 +50,9 @@ describe('replicas that share a node', () => {
     ['R1 R1 R2 R2 p', '- R1 R2 R2 p', 'wait'],
     ['R1 R1 R2 R2 u3', 'p R1 R2 R2 u3', 'wait'],
     ['R1 R1 R2', 'p R1 u2', 'wait'],
+    ['R1 R1 R2', 'p R1 p', 'wait'],
+    ['R1 R1 R3', 'R2 R1 p', 'wait'],
+    ['R1 R1 R2 R3 R3', 'p R1 R2 R3 -', 'wait'],
     ['R1 R2 R3', 'R1 R2 u3', 'wait'],
   ])('from %s to %s: %s', async (before, now, step) => {
     const status = { takenDown: [{ owner: 'default/StatefulSet/db', at: ago(0) }] };

@@ -35,11 +35,12 @@ async function readReboot(input: ObserveInput, { observation, aheadMs }: Observe
   const ask = machines.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
   const servers = { session: input.session, ask };
   const stoppedWorkload = lastStopped(operation, input.session.restarts) && status.stoppedWorkload;
-  const own = machines.find(({ name }) => name === node)?.node;
+  // Any API server may have dated a deletion, and the slowest clock cuts no grace period short.
+  const offsets = ask.map((each) => (each.node.known && each.node.value?.clockAheadMs) || 0);
   const options = {
     spec: operation.spec,
     now,
-    clockAheadMs: aheadMs + ((own?.known && own.value?.clockAheadMs) || 0),
+    clockAheadMs: aheadMs + Math.min(0, ...offsets),
     cache: cacheOf(input),
     asksEveryPod: drainsNodes(observation) && !isUrgent(operation),
     isOnlyNode: machines.length === 1,

@@ -45,7 +45,6 @@ function inherited(spec: OperationSpec, given: OperationSpec): Partial<Operation
     given;
   const choices = {
     drain,
-    drainTimeoutSeconds: given.drainTimeoutSeconds,
     reboots: given.reboots,
     rebootMode,
     unreachableEndpoints,
@@ -56,6 +55,8 @@ function inherited(spec: OperationSpec, given: OperationSpec): Partial<Operation
   return {
     paused: false,
     previousBundle: 'Remove',
+    // A response without a timeout has the default, not the longer one of the operation that delays it.
+    drainTimeoutSeconds: given.drainTimeoutSeconds,
     ...Object.fromEntries(Object.entries(choices).filter(([, value]) => value !== undefined)),
     ...(given.skipWorkloads && { skipWorkloads: [...(spec.skipWorkloads ?? []), ...given.skipWorkloads] }),
     ...(excludeNodes && { excludeNodes: [...new Set([...(spec.excludeNodes ?? []), ...excludeNodes])] }),

@@ -5,6 +5,7 @@ import { blockedBy, type Decision, type StatusPatch } from '../decision.ts';
 import { fix, resumeWith, run } from '../remedies/remedy.ts';
 import { isUrgent } from '../workloads/restart.ts';
 import { drainTimeoutMs } from './policy.ts';
+import { hasStuckPod } from './progress.ts';
 import { remediesFor } from './stuck-pods.ts';
 import { notBack } from './workloads.ts';
 
@@ -67,7 +68,7 @@ export function stalled(context: Context, node: string): Decision | undefined {
   const stall = drainStall?.machine === node ? drainStall : undefined;
   const { pods = [], down = [] } = reboot?.workloads?.known ? reboot.workloads.value : {};
   const isCause = ({ owner }: { readonly owner: string }): boolean => stall?.causes.includes(owner) === true;
-  const [held, awaited] = [pods.filter(isCause), down.filter(isCause)];
+  const [held, awaited] = [pods.filter(isCause), down.filter((each) => isCause(each) && !hasStuckPod(each, pods))];
   const isFinal = isOutOfAttempts(operation, node);
   if (!isFinal && awaited.length === 0 && !held.some(({ refusal }) => refusal)) return undefined;
 

@@ -8,7 +8,7 @@ import { evict, keptDown } from './evict.ts';
 import type { DrainedPod, Outage } from './model.ts';
 import { isDownUntilReboot } from './moves.ts';
 import { drainTimeoutMs } from './policy.ts';
-import { isStopping } from './progress.ts';
+import { hasStuckPod, isStopping } from './progress.ts';
 import { holdsMajority } from './replicas.ts';
 import { holdsStorageForGood } from './stuck-pods.ts';
 import { type Ways, wayOf } from './ways.ts';
@@ -36,7 +36,7 @@ export function drain(context: Context, name: string): Decision | undefined {
   const pods = draining.value.map((each) => {
     const pod = known.find(({ pod }) => pod === each.pod) ?? unexamined(each.pod, name);
     const isGuarded = !isExpendable(operation, pod.owner);
-    return { ...pod, ...each, holdsMajority: isGuarded && holdsMajority(pod, unplacedBy(context, pod, outages)) };
+    return { ...pod, ...each, holdsMajority: isGuarded && holdsMajority(pod, outages) };
   });
   const lost = pods.filter((each) => isLostForGood(each) && !isExpendable(operation, each.owner));
   if (lost.length > 0) return blockedBy(wouldBeLost(context, name, lost));
@@ -55,18 +55,11 @@ function unexamined(pod: string, node: string): DrainedPod {
   return { pod, node, owner: pod, state: 'ready', ...facts };
 }
 
-/** How many pods of a workload this drain has left without a node. */
-function unplacedBy({ status }: Context, { owner }: DrainedPod, down: readonly Outage[]): number {
-  const wasEvicted = status.takenDown?.some((each) => each.owner === owner) || status.downForReboot?.includes(owner);
-  return (wasEvicted && down.find((each) => each.owner === owner && each.state === 'unplaced')?.missing) || 0;
-}
-
 /** Only the reboot ends a pod that does not stop, so its workload waits for the node like one that finds no other. */
 function withStuckPods(outage: Outage, pods: readonly DrainedPod[]): Outage {
-  const isStuck = pods.some(
-    ({ owner, state, hasStopped }) => owner === outage.owner && state === 'terminating' && hasStopped,
-  );
-  return isStuck && outage.state === 'starting' && !outage.hasRun ? { ...outage, state: 'unplaced' } : outage;
+  return hasStuckPod(outage, pods) && outage.state === 'starting' && !outage.hasRun
+    ? { ...outage, state: 'unplaced' }
+    : outage;
 }
 
 function waysOf(context: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Ways {

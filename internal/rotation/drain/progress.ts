@@ -13,6 +13,11 @@ export function isStopping({ observation, settings }: Context, { stoppingMs, has
   return stoppingMs !== undefined && stoppingMs < limitMs && !hasStopped;
 }
 
+/** Whether a workload has a pod on the node that is past its grace period. */
+export function hasStuckPod(workload: Outage, pods: readonly DrainedPod[]): boolean {
+  return pods.some(({ owner, state, hasStopped }) => owner === workload.owner && state === 'terminating' && hasStopped);
+}
+
 /**
  * Records progress that the status does not show yet: a pod has left the node, for whatever reason, or a workload that
  * the drain moved is back. A request for an eviction is never progress.

@@ -56,6 +56,7 @@ describe('a cordon', () => {
     ['a pause of a leak response', { paused: true, spec: LEAK }],
     ['an abort', { deleted: true }],
     ['an exit', { by: exit }],
+    ['a block long after a lost reboot request', { ...OTHER_DOWN, status: { ...REBOOT, etcdRestartedAt: ago(1_201) } }],
     ['a call that keeps failing', { stored: { phase: 'Paused', reason: 'CallFailed' } }],
     ['a wait for an upgrade', { upgraders: [{ name: 'tuppr', active: ['a'], jobs: ['a'] }] }],
     [
@@ -99,4 +100,9 @@ describe('a cordon', () => {
 it('a block before the cordon readmits nothing', () => {
   const options = { except: { ...OTHER_DOWN.except, cp1: {} }, status: { drainStartedAt: undefined } };
   expect(decide(drained(options))).toMatchObject({ kind: 'blocked', reason: 'MachineUnknown' });
+});
+
+it('an evacuation that an exit ends before the cordon counts as an attempt', () => {
+  const status = { drainStartedAt: undefined, drainAttempts: [{ machine: 'cp1', count: 1, generation: 1 }] };
+  expect(exit(drained({ except: { cp1: {} }, status })).mark.drainAttempts).toMatchObject([{ count: 2 }]);
 });

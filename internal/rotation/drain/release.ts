@@ -1,5 +1,13 @@
 import type { CaRotationStatus, Reason } from '../../../api/v1alpha1/index.ts';
-import { type Context, cordonedByUs, hasHealthyEtcd, isCordonedByUs, timestamp } from '../context.ts';
+import {
+  type Context,
+  cordonedByUs,
+  everyNode,
+  hasHealthyEtcd,
+  isCordonedByUs,
+  settledSince,
+  timestamp,
+} from '../context.ts';
 import { act, type Decision, type Effect, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
 import { reportsEarlierBoot } from '../gates/nodes-ready.ts';
 import type { MachineObservation } from '../observation.ts';
@@ -7,6 +15,7 @@ import { mayStillLand } from '../quiescence.ts';
 import { readmit } from '../reboot/evacuation.ts';
 import { workloadNames } from '../workloads/names.ts';
 import { isUrgent } from '../workloads/restart.ts';
+import { withAttempt } from './attempts.ts';
 
 // A cordon lasts only while Ichor works on that node. A drain that ends early first records why, so that the next
 // process finishes the release after a kill.
@@ -37,9 +46,9 @@ export type Ending = 'abort' | 'exit';
  * pause, abort, timeout and signal passes through here.
  */
 export function withNodeReleased(context: Context, decision: Decision, ending?: Ending): Decision {
-  const { observation, status, setAside = [] } = context;
+  const { status } = context;
   const name = heldNode(status) ?? (context.stage === 'Pending' ? undefined : cordonedByUs(context)[0]?.name);
-  const machine = [...observation.machines, ...setAside].find((each) => each.name === name);
+  const machine = everyNode(context).find((each) => each.name === name);
   if (machine === undefined || (decision.kind === 'act' && decision.effect.kind === 'abandon')) return decision;
   const step = releaseStep(context, machine, decision, ending);
   // A hook that is slow to readmit must not hold up other work, such as a rollback.
@@ -72,16 +81,21 @@ function releaseStep(
     // The reboot stays in the status until the whole cluster is healthy, so no other node changes meanwhile.
     const isHealthy = decision.kind === 'wait' && (role === 'worker' || hasHealthyEtcd(machine));
     const isDue = isHealthy || blockOf(context, decision) !== undefined;
-    return isDue ? retry(release(context, machine, 'RebootingEtcd', `${name} has rebooted; releasing it`)) : undefined;
+    return isDue
+      ? retry(release(context, machine, 'RebootingEtcd', `${name} is up; returning it to service`))
+      : undefined;
   }
   const why = whyDrainStops(context, machine, decision, ending);
   return why === undefined ? undefined : retry(stopDrain(context, name, why));
 }
 
 function mayStillReboot(context: Context, { name, talos, node }: MachineObservation): boolean {
-  const { etcdRebooting, etcdRebootBootID, inFlight } = context.status;
+  const { etcdRebooting, etcdRebootBootID, etcdRestartedAt, inFlight } = context.status;
   if (inFlight.some((each) => each.machine === name && each.call === 'reboot' && mayStillLand(context, each)))
     return true;
+  // A reboot begins by stopping the kubelet. If that has not happened by the deadline, the request was lost.
+  const isOverdue = etcdRestartedAt && settledSince(context, etcdRestartedAt) > context.settings.rebootDeadlineMs;
+  if (isOverdue && talos.known && talos.value.kubelet.healthy) return false;
   const bootId = talos.known ? talos.value.bootId : node.known && node.value?.bootId;
   return etcdRebooting === name && (!bootId || bootId === etcdRebootBootID);
 }
@@ -118,9 +132,12 @@ function retry(decision: Decision): Decision {
 
 /** Records that a drain has ended early. `causes` are the workloads that held it. */
 export function stopDrain(context: Context, machine: string, message: string, causes: string[] = []): Decision {
-  const { generation } = context.observation.operation.metadata;
-  const drainStall = { machine, message, causes, generation };
-  return updateStatus(REASON, `${machine}: stopping its drain: ${message}`, { drainStall });
+  const { operation } = context.observation;
+  const { drainStartedAt, evacuation } = context.status;
+  const drainStall = { machine, message, causes, generation: operation.metadata.generation };
+  // An evacuation that ends before its cordon has moved data for nothing, so it counts as an attempt too.
+  const attempt = drainStartedAt === undefined && evacuation && withAttempt(operation, machine);
+  return updateStatus(REASON, `${machine}: stopping its drain: ${message}`, { drainStall, ...attempt });
 }
 
 /** Readmits a node's storage, which returning pods may need at once. Then uncordons it, unless the cordon is not ours. */

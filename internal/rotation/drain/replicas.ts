@@ -1,6 +1,6 @@
 import { someNames } from '../names.ts';
 import { shownName } from '../workloads/names.ts';
-import type { DrainedPod, Replicas } from './model.ts';
+import type { DrainedPod, Outage, Replicas } from './model.ts';
 
 /**
  * What a node's reboot costs a workload, although its pods leave one at a time.
@@ -29,16 +29,16 @@ export function costOf({ replicas }: DrainedPod, takesTurns = true): Cost | unde
 }
 
 /**
- * Whether a pod must stay for now, because its workload has lost a replica and would lose its majority. The `unplaced`
- * pods, which this drain has left without a node, are excused only if every replica elsewhere is ready.
+ * Whether a pod must stay for now, because its workload has lost a replica and would lose its majority. Pods that this
+ * drain has left without a node are excused only if every replica elsewhere is ready.
  */
-export function holdsMajority(pod: DrainedPod, unplaced: number): boolean {
-  if (pod.state !== 'ready' || !pod.replicas?.isStateful) return false;
-  if (unplaced === 0) return costOf(pod) === 'degraded';
+export function holdsMajority(pod: DrainedPod, down: readonly Outage[]): boolean {
+  if (pod.state !== 'ready' || !pod.replicas?.isStateful || pod.replicas.size < 3) return false;
+  const unplaced = down.find(({ owner, state }) => owner === pod.owner && state === 'unplaced');
+  if (unplaced === undefined) return costOf(pod) === 'degraded';
   const { size, ready, here } = pod.replicas;
-  const elsewhere = ready - here.filter(({ isReady }) => isReady).length;
-  const majority = majorityOf(size);
-  return elsewhere < majority && ready + unplaced >= majority && elsewhere + here.length + unplaced < size;
+  const left = ready - here.filter(({ isReady }) => isReady).length;
+  return !unplaced.isReadyElsewhere && left < majorityOf(size) && ready + unplaced.missing >= majorityOf(size);
 }
 
 /** Names the workloads of these pods, each with its count of ready pods. */

@@ -27,9 +27,7 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
 
   const leftOut = skipped.map(({ name }) => name);
   for (const worker of excluded) {
-    // Work out the next step as if this worker were not excluded. Do so even if it is unreachable, because it may be
-    // restarting after Ichor's last change.
-    const own = isApproved(observation, worker) ? decide(including(observation, worker)) : undefined;
+    const own = stepIfIncluded(observation, worker, decide);
     if (own === undefined) {
       leftOut.push(worker.name);
       continue;
@@ -65,6 +63,17 @@ function including(observation: Observation, { name }: MachineObservation): Obse
   const { operation } = observation;
   const excludeNodes = operation.spec.excludeNodes?.filter((each) => each !== name);
   return { ...observation, operation: { ...operation, spec: { ...operation.spec, excludeNodes } } };
+}
+
+/**
+ * The next step if this worker were not excluded, even if it is unreachable: it may be restarting after Ichor's last
+ * change. There is none if the worker would be drained or evacuated, because that takes waits.
+ */
+function stepIfIncluded(observation: Observation, worker: MachineObservation, decide: Decide): Decision | undefined {
+  if (!isApproved(observation, worker)) return undefined;
+  const step = decide(including(observation, worker));
+  const begins = step.kind === 'act' ? step.mark?.etcdDraining : undefined;
+  return (begins ?? observation.operation.status.caRotation.etcdDraining) === worker.name ? undefined : step;
 }
 
 function isWorthTaking(

@@ -1,5 +1,5 @@
 import type { EvacuationStatus } from '../../../api/v1alpha1/index.ts';
-import { type Context, elapsedSince, timestamp } from '../context.ts';
+import { type Context, elapsedSince, isKnown, timestamp } from '../context.ts';
 import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { takeoverLeftMs } from '../quiescence.ts';
@@ -23,7 +23,8 @@ export function readmit(context: Context): Decision | undefined {
   const { evacuation } = context.status;
   if (evacuation === undefined) return undefined;
   const { machine } = evacuation;
-  if (machines.some(({ name }) => name === machine)) return ask(context, machine, 'readmit');
+  const excluded = context.setAside?.filter(isKnown) ?? [];
+  if ([...machines, ...excluded].some(({ name }) => name === machine)) return ask(context, machine, 'readmit');
   // The node has left the cluster.
   if (machinesIncomplete === undefined) return undefined;
   const message = `the storage of ${machine} must be readmitted, but it is not in the node list: ${machinesIncomplete}`;

@@ -1,5 +1,14 @@
 import { caImpact } from '../ca/behind.ts';
-import { type Context, controlPlanes, firstOf, isKnown, isLeader, type KnownMachine, timestamp } from '../context.ts';
+import {
+  type Context,
+  controlPlanes,
+  everyNode,
+  firstOf,
+  isKnown,
+  isLeader,
+  type KnownMachine,
+  timestamp,
+} from '../context.ts';
 import { act, type Decision, type Effect, updateStatus } from '../decision.ts';
 import { stalled } from '../drain/attempts.ts';
 import { cordon, tiedPodsCanReturn } from '../drain/cordon.ts';
@@ -81,7 +90,7 @@ function markUnmarked(context: Context, machine: KnownMachine): Decision {
 function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Decision | undefined {
   const name = heldNode(context.status);
   if (name === undefined || waiting.some((machine) => machine.name === name)) return undefined;
-  const machine = context.observation.machines.find((each) => each.name === name);
+  const machine = everyNode(context).find((each) => each.name === name);
   const message = `${name} was being drained but no longer needs a reboot; uncordoning it`;
   return release(context, machine, 'RollingControlPlanes', message);
 }

@@ -2,7 +2,7 @@ import type { PodObject } from '../objects.ts';
 import { parseTime } from '../times.ts';
 import { type KubeClient, pathOf } from '../transport/client.ts';
 import { isKubeError, unlessMissing } from '../transport/errors.ts';
-import { createMemberReader, isKeptRunning, type MemberReader } from '../workloads/members.ts';
+import { createMemberReader, isKeptRunning, isStateful, type MemberReader } from '../workloads/members.ts';
 import { splitOwner } from '../workloads/owner-name.ts';
 import { cannotStart, isReady, troubleAt, troubleOf } from '../workloads/pod-trouble.ts';
 import { controllerOf, isMirrorPod, podsOnNode } from '../workloads/pods.ts';
@@ -15,6 +15,8 @@ export interface Readiness {
   readonly ready: number;
   /** The UIDs of its unready pods that were not on the node. They do not explain why it is less ready later. */
   readonly unready?: string[] | undefined;
+  /** The names of its pods on other nodes, if it may need a majority and has several on this one. */
+  readonly elsewhere?: string[] | undefined;
   /** Set unless the owner is a Deployment, StatefulSet or DaemonSet. */
   readonly apiVersion?: string | undefined;
   /** How many pods an operator's workload had, if an unready one was on the node. Its majority is counted from them. */
@@ -41,15 +43,19 @@ export async function readReadiness(
   const here = (await podsOnNode(client, node)).filter((pod) => !isMirrorPod(pod));
   const all = await Promise.all([...new Set(here.flatMap(({ metadata }) => metadata.namespace ?? []))].map(membersIn));
   const workloads = all.flat().filter((each) => isKeptRunning(each) && each.pods.some(isHere));
-  const serving = workloads.flatMap(({ owner, restartable, pods }) => {
+  const serving = workloads.flatMap((group) => {
+    const { owner, restartable, pods } = group;
     const isCounted = !restartable && pods.length >= 3 && pods.some(isUp) && !pods.filter(isHere).every(isUp);
     const stopped = pods.find((pod) => isHere(pod) && (isCounted || isUp(pod)));
     if (stopped === undefined) return [];
-    const unready = pods.filter((pod) => !isHere(pod) && !isUp(pod));
+    const others = pods.filter((pod) => !isHere(pod));
+    const unready = others.filter((pod) => !isUp(pod));
+    const isShared = isStateful(group) && pods.length - others.length > 1;
     return {
       owner,
       ready: pods.filter(isUp).length,
       ...(unready.length > 0 && { unready: unready.map(({ metadata }) => metadata.uid) }),
+      ...(isShared && { elsewhere: others.map(({ metadata }) => metadata.name) }),
       ...(!restartable && { apiVersion: controllerOf(stopped)?.apiVersion }),
       ...(isCounted && { pods: pods.length }),
     };
@@ -78,6 +84,8 @@ export interface Outage {
   readonly missing: number;
   /** A container of its new pod has run, so the pod was created, placed and given its volumes. */
   readonly hasRun?: true;
+  /** Every pod in `Readiness.elsewhere` is ready, so only pods from the node are missing. */
+  readonly isReadyElsewhere?: true;
 }
 
 /** Options for `readOutages`. */
@@ -105,7 +113,9 @@ export async function readOutages(
     const wanted = Math.min(before.ready, scale - (all.length - pods.length));
     const missing = Math.min(before.pods ?? 0, scale) - all.length;
     if (ready >= wanted) return missing > 0 ? [{ owner, missing, state: 'starting', text: 'it has no new pod' }] : [];
-    return [explain(before, pods, { ready, wanted, now })];
+    const isUp = (name: string): boolean => pods.some((pod) => pod.metadata.name === name && isReady(pod, now));
+    const outage = explain(before, pods, { ready, wanted, now });
+    return [before.elsewhere?.every(isUp) ? { ...outage, isReadyElsewhere: true } : outage];
   });
   return (await Promise.all(outages)).flat();
 }

@@ -1,7 +1,7 @@
 import type { PodObject } from '../objects.ts';
 import { parseTime } from '../times.ts';
 import type { KubeClient } from '../transport/client.ts';
-import type { Members } from '../workloads/members.ts';
+import { isStateful, type Members } from '../workloads/members.ts';
 import { stateOf } from '../workloads/pod-start.ts';
 import { isReady, troubleAt } from '../workloads/pod-trouble.ts';
 import { controllerOf } from '../workloads/pods.ts';
@@ -29,17 +29,16 @@ export async function readReplicas(
   { owner, kind, restartable, pods }: Members,
   { node, now, isTied }: { readonly node: string | undefined; readonly now: number; readonly isTied: TieReader },
 ): Promise<Replicas> {
-  const isStateful = kind === 'StatefulSet' || kind === 'Other';
   const apiVersion = restartable ? undefined : pods.map(controllerOf)[0]?.apiVersion;
   // A replica that is down may have no pod at all.
-  const scale = isStateful ? await readScale(client, { owner, apiVersion }) : 0;
+  const scale = isStateful({ kind }) ? await readScale(client, { owner, apiVersion }) : 0;
   const troubles = pods.flatMap((pod) => troubleAt(pod, now)?.since ?? []);
   const starting = pods.filter((pod) => stateOf(pod, now) === 'starting');
   const placeOf = async (pod: PodObject) => ({ isReady: isReady(pod, now), isTied: await isTied(pod) });
   return {
     size: scale > 0 && Number.isFinite(scale) ? scale : pods.length,
     ready: pods.length - troubles.length,
-    isStateful,
+    isStateful: isStateful({ kind }),
     unreadySince: latest(troubles),
     startingSince: latest(starting.flatMap(({ metadata }) => parseTime(metadata.creationTimestamp) ?? [])),
     here: await Promise.all(pods.filter(({ spec }) => spec.nodeName === node).map(placeOf)),

@@ -62,3 +62,8 @@ export function isReplaced({ kind, pods }: Members): boolean {
 export function isKeptRunning(group: Members): boolean {
   return isReplaced(group) && group.pods.some(({ spec }) => (spec.restartPolicy ?? 'Always') === 'Always');
 }
+
+/** Whether a workload may need a majority: it is a StatefulSet, or belongs to an operator. */
+export function isStateful({ kind }: Pick<Members, 'kind'>): boolean {
+  return kind === 'StatefulSet' || kind === 'Other';
+}

@@ -67,3 +67,27 @@ it.each(['0s', '25h', '5'])('refuses --drain-timeout %s', async (given) => {
     stderr: expect.stringContaining('--drain-timeout'),
   });
 });
+
+it('leaves out an excluded worker that would need a drain', async () => {
+  const { run, world, read } = await aCaCluster(1, { workers: 2, talosVersion: '1.13.9', shape: 'legacy' });
+  const { name } = world.machines().at(-1);
+
+  await run(`cluster rotate --only talos-token --yes --exclude-node ${name}`);
+
+  expect(read('audit.jsonl')).toContain(`going on without ${name}`);
+  expect(read('audit.jsonl')).toContain('"effect":"complete"');
+  expect(read('audit.jsonl')).not.toContain(`${name}: cordoning`);
+});
+
+it('an unexpected error in a drain leaves no cordon', async () => {
+  const { ichor, world } = await aCaCluster(3);
+  const { run } = world.clock;
+  world.clock.run = (work) => {
+    if (!cordonedIn(world)) return run(work);
+    world.clock.run = run;
+    throw new Error('unexpected');
+  };
+
+  expect((await ichor(`${ROTATE} --yes`)).code).toBe(1);
+  expect(cordonedIn(world)).toBeUndefined();
+});
