@@ -6,7 +6,7 @@ import { defaultTalosconfigPath } from '../../pkg/talos/index.ts';
 import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
 import { isRegistered, registeredWarning } from '../operations/registration.ts';
-import { ALL_RECIPIENTS } from '../store/command-line.ts';
+import { ALL_RECIPIENTS, commandLine } from '../store/command-line.ts';
 import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
 import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError } from './cli-error.ts';
@@ -31,6 +31,8 @@ export interface OpenOptions {
   readonly purpose?: string;
   /** Whether the command needs the bundle. If so, it prompts for the passphrase of an encrypted one. */
   readonly bundle: boolean;
+  /** Whether the command can restore the bundle, and so starts even with one that does not open. */
+  readonly restores?: boolean;
 }
 
 /**
@@ -68,7 +70,10 @@ export function defaultTalosconfigOf({ env, homeDirectory, workingDirectory }: C
 }
 
 /** Opens a command's cluster directory, and locks it if `purpose` is set. Disposing of the result releases the lock. */
-export async function openCluster(invocation: Invocation, { purpose, bundle }: OpenOptions): Promise<OpenCluster> {
+export async function openCluster(
+  invocation: Invocation,
+  { purpose, bundle, restores }: OpenOptions,
+): Promise<OpenCluster> {
   const { environment, output } = invocation;
   const directory = directoryOf(invocation);
   if (isRegistered(directory)) printLine(environment.stderr, `warning: ${await registeredWarning(directory)}`);
@@ -84,13 +89,17 @@ export async function openCluster(invocation: Invocation, { purpose, bundle }: O
   for (const repair of first.repairs) output.say(`note: ${repair}`);
   let store = first;
   if (bundle) {
-    const asked = await passphraseFor(() => first.readBundle(), environment);
+    const asked = await passphraseFor(() => first.readBundle(), environment).catch((error: unknown) => {
+      // `usableBundle` reports that.
+      if (!(error instanceof BundleError)) throw error;
+      return undefined;
+    });
     if (asked !== undefined) {
       credentials = { ...credentials, passphrase: asked };
       store = await environment.openStore({ ...location, credentials });
-      await store.readBundle();
     }
   }
+  const document = bundle ? await usableBundle(invocation, store, restores === true) : undefined;
   if (purpose !== undefined) await lockCluster(store, invocation, purpose);
   const opened = store;
   return {
@@ -98,9 +107,30 @@ export async function openCluster(invocation: Invocation, { purpose, bundle }: O
     directory,
     store: opened,
     files: credentialFiles(directory),
-    recipients: bundle ? await recipientsFor(await store.readBundle(), credentials) : undefined,
+    recipients: document && (await recipientsFor(document, credentials)),
     [Symbol.asyncDispose]: () => giveBack(opened, output),
   };
+}
+
+/**
+ * Reads the bundle. If it does not open, or does not match the rotation in progress, and Ichor's copy or the last export
+ * does, the error gives the command that restores it. That command gets `undefined`.
+ */
+async function usableBundle(
+  { options }: Invocation,
+  store: EmbeddedStore,
+  restores: boolean,
+): Promise<BundleDocument | undefined> {
+  const failure = await store.readState().catch((error: unknown) => error);
+  if (!(failure instanceof BundleError)) return store.readBundle();
+  const { readSources } = await import('../operations/restore/sources.ts');
+  const [source] = (await readSources(store)).sources;
+  if (source === undefined) return store.readBundle();
+  if (restores) return undefined;
+  const identity = text(options, 'identity');
+  const args = ['cluster', 'credentials', '--dir', store.directory, ...(identity ? ['--identity', identity] : [])];
+  const advice = `To restore the bundle from ${source.document.path}, run: ${commandLine(args)}`;
+  throw new CliError('directory', failure.message, advice, failure);
 }
 
 async function recipientsFor(document: BundleDocument, { recipients }: BundleCredentials): Promise<string | undefined> {

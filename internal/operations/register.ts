@@ -23,10 +23,10 @@ import {
 import { openPlainBundle } from '../store/kubernetes/plain-bundle.ts';
 import { recoverySecret } from '../store/kubernetes/recovery-secret.ts';
 import { EXPORTED_DOCUMENTS, mergeDocuments, readExportedDocuments } from '../store/merge-documents.ts';
+import { historyForExport } from '../store/outdated-bundle.ts';
 import { isConnected, recordOwner } from '../store/owner.ts';
 import { isUnfinished, readExport, withEncryptionPatch } from '../store/read-export.ts';
 import { OperationError } from './error.ts';
-import { historyForExport } from './export/outdated.ts';
 import { hasUnfinishedRotation } from './operations.ts';
 
 /** A cluster to hand to the controller. */

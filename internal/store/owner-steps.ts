@@ -1,3 +1,4 @@
+import { relative } from 'node:path';
 import { isRepair, sourceName, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { areLabAddresses } from '../../pkg/net/lab-network.ts';
 import { type SourceOutcome, stepsAfterwards } from '../rotation/owner-steps/afterwards.ts';
@@ -6,7 +7,7 @@ import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { readEvidence } from './evidence.ts';
 import { isKeyDocument } from './key-files.ts';
 import { readPartialRotation } from './source-bundle.ts';
-import type { ClusterStore } from './store.ts';
+import type { ClusterStore, UnexportedCopy } from './store.ts';
 
 const INCOMPLETE: OwnerStep = {
   text: 'Steps may be missing here, because Ichor could not read all of its records. Check the cluster',
@@ -36,6 +37,7 @@ export async function readStepsAfterwards(store: ClusterStore, operation: TalosO
   const steps = stepsAfterwards(operation, {
     ...(evidence?.uid === metadata.uid && evidence),
     merges: await mergesCredentials(store),
+    unexported: await unexportedName(store).catch(unread),
     isController: store.directory === undefined,
     source: await sourceOutcome(store, operation).catch(unread),
     policies: spec.rotation?.compromised ? await store.policies?.().catch(unread) : undefined,
@@ -61,4 +63,15 @@ export async function sourceOutcome(store: ClusterStore, { spec }: TalosOperatio
     remaining: partial?.remaining ?? [],
     onlyInStore: (await store.listDocuments()).filter(isKeyDocument),
   };
+}
+
+/** Names the copy that keeps the bundle's keys until they are exported, if there is one. */
+export async function unexportedName({ directory = '', kept }: ClusterStore): Promise<string | undefined> {
+  const copy = (await kept?.copies())?.find(({ state }) => state !== 'other-keys');
+  return copy && copyName(directory, copy);
+}
+
+/** A copy's path in its directory, with a warning if it is plain. */
+export function copyName(directory: string, { path, encrypted }: UnexportedCopy): string {
+  return `${relative(directory, path)}${encrypted ? '' : ' (NOT encrypted)'}`;
 }

@@ -2,6 +2,7 @@ import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v
 import type { AdminExpiry } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { GoverningPolicy } from '../rotation/keys/pair.ts';
+import type { LastExport } from './directory/last-export.ts';
 import type { LockOwner } from './directory/lock.ts';
 import type { DocumentStore } from './documents.ts';
 import type { LostRotation } from './lost-rotation.ts';
@@ -61,6 +62,33 @@ export interface RejectedOperation {
 /** The users' credential files in a cluster directory. During the hand-off, a `.new` file exists beside the old one. */
 export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 'kubeconfig.new';
 
+/** A copy of the bundle that a directory keeps until its keys are exported. */
+export interface UnexportedCopy {
+  readonly path: string;
+  readonly encrypted: boolean;
+  /**
+   * - `behind`: the bundle has newer secrets, or was encrypted again.
+   * - `other-keys`: it may have a secret that the bundle lacks, and that no known rotation has replaced.
+   */
+  readonly state: 'current' | 'behind' | 'other-keys';
+}
+
+/** Where a directory has a rotation's keys besides the bundle, which its owner's tools may overwrite. */
+export interface KeptKeys {
+  readonly bundlePath: string;
+  copies(): Promise<readonly UnexportedCopy[]>;
+  /** `isCovered`: the bundle has each of its secrets that may be in use. */
+  lastExport(): Promise<(LastExport & { readonly isCovered: boolean }) | undefined>;
+  /** The directory with another file as its bundle. It is only for reading. */
+  withBundle(path: string): ClusterStore;
+  /** Replaces the copies that are behind, and says whether it wrote one. The bundle must not be outdated. */
+  follow(): Promise<boolean>;
+  /** Remembers an export of this bundle that was read back, and removes its copy. */
+  recordExport(path: string, document: BundleDocument): Promise<void>;
+  /** Replaces the bundle file. Errors: `conflict` if it no longer holds `seen`. */
+  restoreBundle(seen: Uint8Array, bytes: Uint8Array): Promise<void>;
+}
+
 /**
  * The stored state of one cluster. Every write is atomic, and is durable when its promise resolves.
  * Errors: `StoreError`, which says whether the write certainly did not happen; `StaleOperationError`; `BundleError` for
@@ -69,6 +97,8 @@ export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 
 export interface ClusterStore extends DocumentStore {
   /** The path of a cluster directory. */
   readonly directory?: string;
+  /** Absent for a TalosCluster, where a finalizer keeps the unexported keys. */
+  readonly kept?: KeptKeys | undefined;
   /** The last known node addresses, from the current context of the talosconfig. */
   endpoints(): Promise<readonly string[]>;
   /** The RotationPolicies that select the cluster. A directory has none. */

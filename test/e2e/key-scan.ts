@@ -53,7 +53,7 @@ export function keysIn(directory: string): string[] {
 
 /** Matches the files that are meant to hold keys, and their temporary files. */
 const HOLDS_KEYS =
-  /^(secrets|rotation|keyrotation|joinrotation|talosconfig|kubeconfig|archive|documents\/source-|lab\/[^/]+\.yaml$|\.)/;
+  /^(secrets|rotation|keyrotation|joinrotation|talosconfig|kubeconfig|archive|documents\/(source-|\.?unexported\.)|lab\/[^/]+\.yaml$|\.)/;
 
 /** Reads the files that are meant for people (audit trail, operations, logs and reports), by file name. */
 export function writtenIn(directory: string): Record<string, string> {

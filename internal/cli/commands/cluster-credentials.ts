@@ -8,7 +8,8 @@ export const clusterCredentials: Command = {
 kubeconfig.new. With --acknowledge it lists what to do first, asks on a terminal, and
 completes the hand-off. The rotation then continues.
 At other times, it issues credentials that are missing or expire within 30 days.
-It never changes a CA.`,
+If an old bundle was written over a directory's new one, it first restores that from
+Ichor's copy or the last export. It never changes a node.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     ...TARGET_OPTIONS,

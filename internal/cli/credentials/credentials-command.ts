@@ -8,6 +8,7 @@ import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.
 import { type MergedFile, mergeIntoHome } from '../../operations/handoff/merge.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { nextOf, operationUnderWay } from '../../operations/operations.ts';
+import { restoreBundle } from '../../operations/restore/restore.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
@@ -23,6 +24,7 @@ import {
   remedyCommands,
   runnerOf,
 } from '../open-target.ts';
+import { readerAdvice } from '../readers.ts';
 import { acknowledgeOnly } from './acknowledge-only.ts';
 import { handOffLines, switchQuestion } from './hand-off-text.ts';
 import { switchedLines } from './switched.ts';
@@ -30,7 +32,7 @@ import { switchedLines } from './switched.ts';
 /** `ichor cluster credentials` */
 export async function showCredentials(invocation: Invocation): Promise<ExitName> {
   const { options, environment, output } = invocation;
-  await using cluster = await openTarget(invocation, { bundle: true });
+  await using cluster = await openTarget(invocation, { bundle: true, restores: true });
   if (cluster.kind === 'controller' && flag(options, 'acknowledge') && !(await mayReadKeys(cluster)))
     return await acknowledgeOnly(invocation, cluster);
   const connections = await environment.connections();
@@ -40,6 +42,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     clock: environment.clock,
     endpoints: list(options, 'endpoint'),
   });
+  const restoredFrom = await restore(invocation, { cluster, view });
   await checkLiveName(expectedName(cluster, invocation), view);
   const operation = await operationUnderWay(cluster.store);
   const acknowledging = flag(options, 'acknowledge');
@@ -64,7 +67,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
   } else {
     await bringUpToDate(invocation, { cluster, view });
   }
-  await report(invocation, cluster, acknowledging && next !== undefined);
+  await report(invocation, cluster, acknowledging && next !== undefined, restoredFrom);
   if (next !== undefined) output.say(next);
   return 'ok';
 }
@@ -72,6 +75,17 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
 interface Opened {
   readonly cluster: OpenedTarget;
   readonly view: ClusterView;
+}
+
+/** Restores a bundle that was overwritten, and returns the file that had its keys. */
+async function restore(invocation: Invocation, { cluster, view }: Opened): Promise<string | undefined> {
+  const { environment, output } = invocation;
+  const context = { store: cluster.store, view, clock: environment.clock };
+  const restored = await restoreBundle(context, expectedName(cluster, invocation));
+  if (restored === undefined) return undefined;
+  const { warnings, steps } = await readerAdvice(invocation, cluster);
+  for (const line of [...restored.lines, ...warnings, ...steps]) output.say(line);
+  return restored.from;
 }
 
 /**
@@ -135,6 +149,7 @@ async function report(
   { options, environment, output }: Invocation,
   cluster: OpenedTarget,
   isSwitched: boolean,
+  restoredFrom: string | undefined,
 ): Promise<void> {
   const { files } = cluster;
   const state = await cluster.store.readState();
@@ -159,5 +174,5 @@ async function report(
         `merged into ${path}; the current context is now ${context}${before === undefined ? '' : ` (it was ${before})`}`,
     ),
   ];
-  await output.result({ directory: cluster.directory, files: standing, merged }, lines.join('\n'));
+  await output.result({ directory: cluster.directory, files: standing, merged, restoredFrom }, lines.join('\n'));
 }

@@ -7,7 +7,7 @@ import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { OperationError } from '../../operations/error.ts';
 import { clusterApiName, clusterApiSteps } from '../../operations/export/cluster-api.ts';
-import { missingKeyNotes, warningsForTool } from '../../operations/export/completeness.ts';
+import { missingKeyNotes, outdatedWarning, warningsForTool } from '../../operations/export/completeness.ts';
 import { backUpDirectory } from '../../operations/export/directory.ts';
 import {
   type ExportedBundle,
@@ -17,7 +17,6 @@ import {
   exportClusterApi,
   writeExport,
 } from '../../operations/export/export-bundle.ts';
-import { outdatedWarning, whyOutdated } from '../../operations/export/outdated.ts';
 import { checkOverwrite, type EarlierExport } from '../../operations/export/overwrite.ts';
 import type { RecoveryBundle } from '../../operations/export/recovery.ts';
 import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
@@ -25,7 +24,9 @@ import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import type { StoreExport } from '../../operations/export/write-export.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
+import { isRegistered, registeredWarning } from '../../operations/registration.ts';
 import { terraformAddressOf } from '../../operations/stale/terraform-states.ts';
+import { whyOutdated } from '../../store/outdated-bundle.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -65,11 +66,15 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     earlier: earlier?.document,
   };
   const { bundle, ...checked } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
-  const readers = await readerWarnings(invocation, cluster, format);
-  const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings, ...readers];
   // Check for missing keys before the export, because saving it may allow their Secrets to be deleted.
   const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
+  const readers = backup?.warning ? [] : await readerWarnings(invocation, cluster, format);
+  const warnings = [
+    ...(outdated ? [backup?.warning ?? outdatedWarning(outdated)] : []),
+    ...checked.warnings,
+    ...readers,
+  ];
   const { exported, steps } = backup
     ? { exported: backup, steps: [] }
     : await exportForTool(invocation, cluster, { ...how, bundle });
@@ -81,6 +86,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   }
   const kept = (await earlier?.keepBeside(exported)) ?? [];
   await writeExport(path, exported);
+  warnIfPiped(invocation, path, encrypted);
   const notes = [...missing, ...kept, ...((await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [])];
   for (const note of notes) output.say(`note: ${note}`);
   await output.result(
@@ -90,7 +96,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
       fingerprint,
       certificates,
       ...(steps.length > 0 && { steps }),
-      ...warningsField(...warnings, ...notes),
+      ...warningsField(...(await registrationWarnings(cluster)), ...warnings, ...notes),
     },
     [
       `Exported to ${path} (${encrypted ? 'encrypted' : 'NOT encrypted: it holds private keys'})`,
@@ -100,6 +106,22 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/** A pipe or a redirection gets only the message, which the user may take for the keys. */
+function warnIfPiped({ options, environment, output }: Invocation, path: string, encrypted: boolean): void {
+  if (options.to !== undefined || environment.stdout.isTerminal || output.format !== 'text') return;
+  printLine(
+    environment.stderr,
+    `warning: the keys went to ${path}${encrypted ? '' : ' (NOT encrypted)'}, not to standard output. To name the file, use --to FILE. To pipe the keys, use --to - --format talosctl.`,
+  );
+}
+
+/** The warning that opening a registered directory has printed, for the JSON. */
+async function registrationWarnings(cluster: OpenedTarget | DeletedCluster): Promise<string[]> {
+  return cluster.kind === 'directory' && isRegistered(cluster.directory)
+    ? [await registeredWarning(cluster.directory)]
+    : [];
 }
 
 /** Warns if an export that keeps the bundle's encryption opens with a key that the owner has meant to remove. */
@@ -140,7 +162,7 @@ async function openSource(invocation: Invocation): Promise<OpenedTarget | Delete
 }
 
 function backUp(target: OpenedTarget | DeletedCluster, how: ExportOptions): Promise<StoreExport> {
-  return target.kind === 'directory' ? backUpDirectory(target, how) : backUpRegistered(target, how);
+  return target.kind === 'directory' ? backUpDirectory(target.store, how) : backUpRegistered(target, how);
 }
 
 function withCleanPipe(invocation: Invocation): Invocation {

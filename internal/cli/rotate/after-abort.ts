@@ -1,6 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keptByAbort } from '../../operations/delete.ts';
 import { afterBundleChange } from '../../rotation/owner-steps/afterwards.ts';
+import { unexportedName } from '../../store/owner-steps.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenedTarget } from '../open-target.ts';
 import { readerAdvice, warningsField } from '../readers.ts';
@@ -27,12 +28,13 @@ export async function afterAbort(
   if (replaced.length === 0) return { value: assessment, lines: closing };
   const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster);
   const { warnings, steps } = await readerAdvice(invocation, cluster, operation?.spec);
+  const closingSteps = afterBundleChange({ unexported: await unexportedName(cluster.store) });
   return {
     value: { ...assessment, replaced, staleCopies, ...warningsField(...warnings, ...steps) },
     lines: [
       `Join secrets are never rolled back, so the bundle now has the new ${replaced.join(', ')}.`,
       ...warnings,
-      ...section('Next steps:', [...steps, ...lines, ...followUpLines(invocation, cluster, afterBundleChange())]),
+      ...section('Next steps:', [...steps, ...lines, ...followUpLines(invocation, cluster, closingSteps)]),
       ...closing,
     ],
   };

@@ -2,7 +2,6 @@ import type { Assessment } from '../../../api/v1alpha1/index.ts';
 import { type BelievedStatus, believedStatus, type ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { otherCaLines } from '../../operations/status/other-cas.ts';
@@ -11,15 +10,13 @@ import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, locationOf, openTarget } from '../open-target.ts';
 import { announceActivity } from '../progress/activity.ts';
-import { storeCommandFor } from '../rotate/suggest.ts';
 import { outcomeLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
+import { custodyOf } from './custody.ts';
 import { adminCredentials, renewalLines, writeStatusMetrics } from './expiry.ts';
 import { assessmentLines, failureLines, nextLines, shownFindings } from './findings.ts';
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
 import { healthLine } from './verdict.ts';
-
-const EXPORT = 'cluster bundle-export';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
@@ -35,11 +32,13 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   if (live.cluster !== null)
     checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
   const reported = cluster.kind === 'controller' ? believedStatus(cluster.resource, clock.now()) : undefined;
+  const isOutdated = live.findings.some(({ kind }) => kind === 'StoreOutdated');
+  const custody = await custodyOf(invocation, cluster, isOutdated);
   const status = {
     ...live,
     ...(reported && withStaleness(live, reported)),
     directory: cluster.directory,
-    ...(cluster.kind === 'directory' && (await isBundleBackupStale(cluster)) && { bundleBackupStale: true }),
+    ...custody.value,
     ...(cluster.kind === 'controller' && {
       talosCluster: {
         name: cluster.store.name,
@@ -58,14 +57,11 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const drift = failed ? [] : shown.filter(({ kind }) => kind === 'Drift').map(({ message }) => message);
   const findings = failed ? [] : status.findings.filter(({ kind }) => kind !== 'Drift' && kind !== 'WorkloadFailing');
   // During an operation, only its hand-off issues credentials. An outdated bundle issues none that work.
-  const mayRenew =
-    live.cluster !== null && status.operation === null && !status.findings.some(({ kind }) => kind === 'StoreOutdated');
+  const mayRenew = live.cluster !== null && status.operation === null && !isOutdated;
   const lines = [
     statusText(status, { location: locationOf(cluster), drift, verbose: output.verbose }),
     ...(mayRenew ? await renewalLines(invocation, cluster, status.credentials) : []),
-    ...(status.bundleBackupStale
-      ? [`A rotation changed the bundle. To back it up, run: ${storeCommandFor(invocation, cluster, EXPORT)}`]
-      : []),
+    ...custody.lines,
     ...checks.map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings }),
     ...failureLines(invocation, status).map((line) => `${failed ? 'Check failed' : 'Warning'}: ${line}`),

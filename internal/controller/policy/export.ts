@@ -8,7 +8,6 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { labelledInventory } from '../../operations/export/inventory.ts';
-import { historyForExport } from '../../operations/export/outdated.ts';
 import { keptSuffix } from '../../operations/export/overwrite.ts';
 import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
@@ -24,6 +23,7 @@ import {
   type SecretObject,
 } from '../../store/kubernetes/index.ts';
 import { selectsCluster } from '../../store/kubernetes/policies.ts';
+import { historyForExport } from '../../store/outdated-bundle.ts';
 import type { PolicyContext } from './context.ts';
 
 const EXPORT_KEY = 'secrets.yaml.age';

@@ -16,6 +16,7 @@ import { contextOf } from '../../rotation/tracks.ts';
 import { readKnowledge, recordsFor, type StoredRecord } from '../../store/knowledge.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import { outdatedForWrite } from '../recovery/outdated-store.ts';
+import { findRestorable } from '../restore/confirm.ts';
 import { readOutdated } from '../status/outdated.ts';
 import type { Facts } from './facts.ts';
 import type { AdvisedStep, Refusal } from './move.ts';
@@ -60,7 +61,9 @@ export async function storeNotCurrent(
  * unknown value or a lost record is left to the engine, which blocks and names it.
  */
 export async function overtakenCopy(facts: Facts, operation: TalosOperation): Promise<Refusal | undefined> {
-  if (isRepair(operation.spec) || isAtLeast(operation.status.stage, 'Finalizing')) return undefined;
+  if (isRepair(operation.spec)) return undefined;
+  // The last stage saves the new keys, so only a bundle that can first be restored stops it.
+  if (isAtLeast(operation.status.stage, 'Finalizing') && !(await findRestorable(facts)).source) return undefined;
   const observation = await facts.view.observe(operation).catch(() => undefined);
   const context = observation && contextOf(observation);
   if (context === undefined || context.tracks.some((track) => track.record(context).problem)) return undefined;

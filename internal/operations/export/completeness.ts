@@ -105,3 +105,8 @@ export async function missingKeyNotes(store: ClusterStore, isDeleted: boolean): 
   const advice = isDeleted ? 'If the cluster had any, only' : 'The cluster had some, so only';
   return [`the export has no ${missing.join(' and no ')}. ${advice} an earlier export has them: keep it`];
 }
+
+/** The warning for an export of an outdated bundle. */
+export function outdatedWarning(why: string): string {
+  return `this export is outdated: ${why}. Keep it only for the keys of earlier backups, and generate no config from it.`;
+}

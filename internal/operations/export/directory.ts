@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isRepair } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
@@ -5,13 +6,15 @@ import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import type { Attachments } from '../../store/attachments.ts';
 import { EXPORT_MARKER } from '../../store/directory/layout.ts';
 import { documentsIn } from '../../store/documents.ts';
-import type { ClusterStore } from '../../store/index.ts';
+import type { ClusterStore, EmbeddedStore } from '../../store/index.ts';
 import { readExportedDocuments } from '../../store/merge-documents.ts';
+import { whyOutdated } from '../../store/outdated-bundle.ts';
 import { readRetiredKeys } from '../../store/retired-keys.ts';
+import { OperationError } from '../error.ts';
 import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
-import { pendingNotes } from './completeness.ts';
-import type { ExportOptions } from './export-bundle.ts';
-import { whyOutdated } from './outdated.ts';
+import { readSources } from '../restore/sources.ts';
+import { outdatedWarning, pendingNotes } from './completeness.ts';
+import { type ExportOptions, exportDocument } from './export-bundle.ts';
 import { exportStore, type StoreExport } from './write-export.ts';
 
 interface ClusterDirectory {
@@ -20,25 +23,50 @@ interface ClusterDirectory {
 }
 
 /** Exports the bundle of a cluster directory, with its retired keys, its encryption patch and its list of backups. */
-export async function backUpDirectory(
-  { store, directory }: ClusterDirectory,
-  options: ExportOptions,
-): Promise<StoreExport> {
-  // Do not record an outdated bundle as exported, because that export does not back up the current keys.
-  const changedAt = (await whyOutdated(store)) ? undefined : await lastChange(store);
+export async function backUpDirectory(store: EmbeddedStore, options: ExportOptions): Promise<StoreExport> {
   const notes = await pendingNotes(store);
-  const exported = await exportStore(store, await store.readBundle(), options);
+  const document = await store.readBundle();
+  const outdated = await whyOutdated(store);
+  // Nothing is recorded for an outdated bundle, because no node has confirmed that its export has the current keys.
+  if (outdated) return { ...(await exportOutdated(store, options, outdated)), recordSaved: async () => notes };
+  // This may retire keys, which an age bundle would encrypt for the recipients of the export. A failure keeps the copy.
+  if (document.encryption !== 'age' || !options.recipients) await store.kept.follow().catch(() => undefined);
+  const changedAt = await lastChange(store);
+  const exported = await exportStore(store, document, options);
   return {
     ...exported,
     async recordSaved(lasting = []) {
+      if (!(await readFile(options.path)).equals(exported.bytes)) {
+        const problem = `${options.path} reads back differently from what was written`;
+        throw new OperationError('directory', problem, 'Export to another disk.');
+      }
       try {
-        if (changedAt !== undefined) await writeMarker(directory, changedAt, lasting);
+        if (changedAt !== undefined) await writeMarker(store.directory, changedAt, lasting);
+        if (changedAt !== undefined || (await store.kept.copies()).length > 0)
+          await store.kept.recordExport(options.path, document);
         return notes;
       } catch (error) {
         return [...notes, `cannot clear BundleBackupStale: ${(error as Error).message}`];
       }
     },
   };
+}
+
+/** Exports the newer copy if there is one. An outdated bundle's recipients get no key that they lack. */
+async function exportOutdated(
+  store: EmbeddedStore,
+  options: ExportOptions,
+  why: string,
+): Promise<Omit<StoreExport, 'recordSaved'>> {
+  const copy = (await readSources(store)).sources.find(({ isExport }) => !isExport);
+  if (copy !== undefined) {
+    const warning = `the bundle is outdated: ${why}. This export has the newer keys from ${copy.document.path}, which no node has confirmed.`;
+    return { ...(await exportStore(copy.store, copy.document, options)), warning };
+  }
+  const document = await store.readBundle();
+  if (options.recipients || !(await store.isSealedOtherwise())) return exportStore(store, document, options);
+  const warning = `${outdatedWarning(why)} It omits the retired keys, which have other recipients. To include them, use --recipient.`;
+  return { ...(await exportDocument(document, options)), warning };
 }
 
 /** Marks the retired keys of a new directory as exported, because they were imported from an export. */

@@ -12,11 +12,11 @@ import { readLimited, readProblem } from '../../../pkg/files/index.ts';
 import { decodeText, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { type Inventory, lossOf } from '../../rotation/history/custody.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { historyForExport } from '../../store/outdated-bundle.ts';
 import { OperationError } from '../error.ts';
 import { writeKeyFile } from '../handoff/private-file.ts';
 import type { ExportedBundle } from './export-bundle.ts';
 import { inventoryOf, inventoryOfExport, labelledInventory } from './inventory.ts';
-import { historyForExport } from './outdated.ts';
 
 /** A file that an export is about to replace. */
 export interface EarlierExport {

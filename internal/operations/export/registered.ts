@@ -3,8 +3,8 @@ import { decodeText } from '../../../pkg/yaml/index.ts';
 import { BUNDLE_FILE, isRecordFile, isRotationFile } from '../../store/key-files.ts';
 import type { KubernetesStore, StoredKeys } from '../../store/kubernetes/index.ts';
 import { openPlainBundle } from '../../store/kubernetes/plain-bundle.ts';
+import { whyOutdated } from '../../store/outdated-bundle.ts';
 import type { ExportOptions } from './export-bundle.ts';
-import { whyOutdated } from './outdated.ts';
 import { exportStore, type StoreExport } from './write-export.ts';
 
 /** Exports the bundle of a TalosCluster, with the keys of a rotation in progress. `keys` defaults to the current ones. */

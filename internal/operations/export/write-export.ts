@@ -16,14 +16,16 @@ import type { ClusterStore } from '../../store/index.ts';
 import { isKeyDocument } from '../../store/key-files.ts';
 import { LEAKED_SECRETS_DOCUMENT } from '../../store/leaked-secrets.ts';
 import { mergeDocuments, readExportedDocuments } from '../../store/merge-documents.ts';
+import { historyForExport } from '../../store/outdated-bundle.ts';
 import { readExport } from '../../store/read-export.ts';
 import { addRetiredKeys, bundleEncryptionKeys, DISPLACED } from '../../store/retired-keys.ts';
 import { type ExportedBundle, type ExportOptions, exportDocument } from './export-bundle.ts';
 import { inventoryOf, inventoryOfExport } from './inventory.ts';
-import { historyForExport } from './outdated.ts';
 
 /** An export in the default format. */
 export interface StoreExport extends ExportedBundle {
+  /** Replaces the warning about an outdated bundle, if the export holds something else. */
+  readonly warning?: string;
   /**
    * Call this once the export is safely stored. Clears `BundleBackupStale` and returns notes for the user. `lasting` are
    * the fingerprints of the keys that will stay in that file, which the store may then prune.

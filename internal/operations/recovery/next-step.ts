@@ -27,7 +27,7 @@ const NO_ANSWER =
  * unblocks it. If there is none, the step is manual. Called only for a cluster with findings.
  */
 export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): Promise<NextStep> {
-  if (nodes.outdated.length > 0) return outdatedStep(nodes.outdated, nodes.unordered, stored.directory);
+  if (nodes.outdated.length > 0) return outdatedStep(facts, nodes.outdated, nodes.unordered);
   let byHand: NextStep | undefined;
   for (const step of await wanted(facts, stored, nodes)) {
     const found = await followable(step, facts);

@@ -10,10 +10,11 @@ import type { Lease } from '../../../pkg/kube/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
-import { commandLine } from '../../store/command-line.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import type { Facts } from '../admission/facts.ts';
 import { claimantOf, claimRefusal, ownerOf } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
+import { findRestorable, restoreStep } from '../restore/confirm.ts';
 import { readOutdated } from '../status/outdated.ts';
 
 /**
@@ -30,12 +31,20 @@ function isUnordered(targets: readonly Target[], unordered: readonly Target[]): 
   return targets.every((target) => unordered.includes(target));
 }
 
-/** The next step for an outdated store. Its files are kept, because its backups and retired keys exist nowhere else. */
-export function outdatedStep(
+/** The next step for an outdated store: a restore if it still has the current keys, or else another bundle. */
+export async function outdatedStep(
+  cluster: ClusterContext,
   targets: readonly Target[],
   unordered: readonly Target[] = [],
-  directory?: string,
-): NextStep {
+): Promise<NextStep> {
+  const { source, advice } = await findRestorable(cluster);
+  if (source !== undefined) return restoreStep(source);
+  const step = otherBundleStep(targets, unordered, cluster.store.directory);
+  return advice === undefined ? step : { ...step, description: `${advice} Otherwise: ${step.description}` };
+}
+
+/** The store's files are kept, because its backups and retired keys exist nowhere else. */
+function otherBundleStep(targets: readonly Target[], unordered: readonly Target[], directory?: string): NextStep {
   const isLockedOut = directory === undefined || targets.includes('talos');
   const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
   const description =
@@ -59,10 +68,11 @@ export function outdatedStep(
 
 /** Why a command must not write, if the store is not known to be current. */
 export async function outdatedForWrite(
-  { store, view }: Pick<ClusterContext, 'store' | 'view'>,
+  facts: Facts,
   machines: readonly MachineObservation[],
   write: 'backup' | 'repair' | TalosOperation,
 ): Promise<{ readonly message: string; readonly advice: string; readonly step: NextStep } | undefined> {
+  const { store, view } = facts;
   const rotation = typeof write === 'string' ? undefined : write;
   const isAfterLeak = rotation !== undefined && isLeakResponse(rotation);
   const { targets, unordered, isKeyAdded, claim } = await readOutdated(store, view.session, machines, { isAfterLeak });
@@ -71,8 +81,8 @@ export async function outdatedForWrite(
   const takesKeys = rotation ? targetsOfOperation(rotation).includes('etcd-encryption') : write === 'backup';
   if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
   if (rotation !== undefined && (await isStoppedByClaim(store, isAfterLeak, claim))) return undefined;
-  const step = outdatedStep(targets, unordered, store.directory);
-  return { message: outdatedText(targets, unordered), advice: stepText(step, commandLine), step };
+  const step = await outdatedStep(facts, targets, unordered);
+  return { message: outdatedText(targets, unordered), advice: stepText(step, facts.commandText), step };
 }
 
 /**

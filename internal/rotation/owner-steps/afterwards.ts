@@ -25,19 +25,21 @@ export interface ClosingFacts {
   readonly merges: boolean;
   readonly isController?: boolean | undefined;
   readonly source?: SourceOutcome | undefined;
+  /** The name of the copy that keeps the new keys until they are exported. */
+  readonly unexported?: string | undefined;
   readonly policies?: readonly GoverningPolicy[] | undefined;
   readonly externalIssuer?: string | undefined;
   readonly leftToUser?: readonly string[] | undefined;
 }
 
 /** What is left to do after any change of the bundle. */
-export function afterBundleChange(source?: SourceOutcome): OwnerStep[] {
-  return [...bundleSteps(source), { text: 'Back up etcd', command: 'etcd backup now' }];
+export function afterBundleChange({ source, unexported }: Pick<ClosingFacts, 'source' | 'unexported'>): OwnerStep[] {
+  return [...bundleSteps(source, unexported), { text: 'Back up etcd', command: 'etcd backup now' }];
 }
 
 /** What the owner must do after a completed rotation, worst first. */
 export function stepsAfterwards(operation: TalosOperation, facts: ClosingFacts): OwnerStep[] {
-  const { source, policies, externalIssuer, leftToUser = [] } = facts;
+  const { policies, externalIssuer, leftToUser = [] } = facts;
   const { keyRotation } = operation.status;
   const { needsPatch, purgedAt, history } = keyRotation ?? {};
   const wasKms = history?.[0]?.from?.provider === 'kms';
@@ -58,7 +60,7 @@ export function stepsAfterwards(operation: TalosOperation, facts: ClosingFacts):
     ...leftToUser.map((text) => ({ text, topic: 'leak' as const })),
     ...(externalIssuer === undefined ? [] : [republishStep(operation, externalIssuer)]),
     ...(copies === undefined ? [] : [{ text: copies }]),
-    ...afterBundleChange(source),
+    ...afterBundleChange(facts),
     ...descriptorsOf(operation.status.caRotation.targets)
       .flatMap(({ afterwards }) => afterwards?.(operation) || [])
       .map((clause) => ({ text: `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`, isGeneral: true })),
@@ -95,21 +97,21 @@ function republishStep({ spec }: TalosOperation, issuer: string): OwnerStep {
   };
 }
 
-function bundleSteps(source: SourceOutcome | undefined): OwnerStep[] {
+function bundleSteps(source: SourceOutcome | undefined, unexported: string | undefined): OwnerStep[] {
+  const removes = unexported === undefined ? '' : `, which removes its copy ${unexported}`;
   const exporting = { command: 'cluster bundle-export', needsOnlyStore: true };
   const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
   if (source === undefined)
     return [
-      { text: 'Back up the new bundle', ...exporting },
+      { text: `Back up the new bundle${removes}`, ...exporting },
       { text: `Replace every copy of the bundle, and ${regenerate}` },
     ];
   const { name, remaining, onlyInStore } = source;
+  const only = onlyInStore.length > 0 ? `Only Ichor holds ${onlyInStore.join(', ')}. ` : '';
   return [
     remaining.length > 0
       ? { text: `The cluster ${matchesNeither(name, remaining)}.`, isFinding: true }
       : { text: `Use ${name} in place of the old bundle, and ${regenerate}` },
-    ...(onlyInStore.length > 0
-      ? [{ text: `Only Ichor holds ${onlyInStore.join(', ')}. To back that up`, ...exporting }]
-      : []),
+    ...(only || removes ? [{ text: `${only}Export the bundle${removes}`, ...exporting }] : []),
   ];
 }

@@ -28,6 +28,7 @@ import { isRecordFile } from '../key-files.ts';
 import { readExport } from '../read-export.ts';
 import type { ClusterState } from '../store.ts';
 import { ensureDirectory, removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
+import { copyPath, writeCopy } from './unexported-files.ts';
 
 /** The last parsed files and their bytes. A file is parsed again when its bytes change. */
 export interface BundleCache {
@@ -135,14 +136,19 @@ export async function replaceBundleFile(
       `has the fingerprint ${found}, and ${expected} was expected: the bundle was modified outside Ichor. Nothing was changed`,
     );
   }
-  const replaced = await document.replace(replacements).write();
+  const next = document.replace(replacements);
+  const replaced = await next.write();
   // Save the old bundle before writing the new one. The old keys are needed until the last node has dropped them.
   await replaceFile(
     at,
     join(at.directory, `secrets.previous-${shortName(document.bundle)}.yaml`),
     await document.write(),
   );
+  await writeCopy(at, next.bundle, replaced);
   await replaceUserFile(at, path, replaced);
+  // The secrets of the earlier copy are now in the new one, or in the previous bundle until they are out of use.
+  const earlier = copyPath(at.directory, document.bundle);
+  if (earlier !== copyPath(at.directory, next.bundle)) await removeFile(at.files, earlier);
 }
 
 /** Rewrites the bundle file without the files that an export embedded in it. The caller must store those first. */
@@ -284,7 +290,8 @@ export async function previousNames(at: BundleFiles): Promise<string[]> {
   return (await at.files.list(at.directory)).filter((name) => PREVIOUS.test(name)).sort();
 }
 
-async function openAt(at: BundleFiles, path: string): Promise<BundleDocument | undefined> {
+/** Opens a bundle file, if it exists. */
+export async function openAt(at: BundleFiles, path: string): Promise<BundleDocument | undefined> {
   const bytes = await at.files.read(path);
   if (bytes === undefined) return undefined;
   const known = at.cache.documents.get(path);
@@ -326,7 +333,7 @@ function nameOf(record: RotationRecord): string {
   return record.operation === undefined ? 'another rotation' : `the operation with uid ${record.operation}`;
 }
 
-function bundlePath(at: BundleFiles): string {
+export function bundlePath(at: BundleFiles): string {
   return join(at.directory, at.bundleName ?? 'secrets.yaml');
 }
 

@@ -21,6 +21,7 @@ import {
 import type { StoreError } from '../error.ts';
 import { type EmbeddedStore, openEmbeddedStore } from './embedded-store.ts';
 import type { Processes } from './process-identity.ts';
+import { copyPath } from './unexported-files.ts';
 
 const DIRECTORY = '/cluster';
 const NOW_MS = Date.UTC(2026, 10, 29);
@@ -128,6 +129,7 @@ async function expectNothingLost(disk: MemoryDisk, promised: Promised, pid: numb
   const isNew = found === exportFingerprint(replaced.bundle);
   if (!isNew) expect(found).toBe(exportFingerprint(original.bundle));
   if (promised.replaced) expect(isNew).toBe(true);
+  if (isNew) expect(await store.kept.copies()).toMatchObject([{ state: 'current' }]);
   if (promised.record && !isNew)
     expect(state.record?.targets.etcd?.key.equals(record.targets.etcd?.key ?? original.bundle.etcd.key)).toBe(true);
   // While the record exists, the bundle that it replaces must exist too.
@@ -142,7 +144,12 @@ async function expectNothingLost(disk: MemoryDisk, promised: Promised, pid: numb
 
 function expectFinished(disk: MemoryDisk): void {
   const files = [...disk.names.keys()].filter((path) => !path.startsWith(`${DIRECTORY}/lock/`)).sort();
-  expect(files).toEqual(['/cluster/audit.jsonl', '/cluster/operations/rotate-1.yaml', '/cluster/secrets.yaml']);
+  expect(files).toEqual([
+    '/cluster/audit.jsonl',
+    copyPath(DIRECTORY, replaced.bundle),
+    '/cluster/operations/rotate-1.yaml',
+    '/cluster/secrets.yaml',
+  ]);
   expect([...disk.names.keys()].filter((path) => path.includes('.tmp'))).toEqual([]);
   expect(Buffer.from(disk.names.get('/cluster/secrets.yaml')?.bytes ?? []).equals(replacedBytes)).toBe(true);
 }

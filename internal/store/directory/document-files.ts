@@ -18,6 +18,7 @@ import { REPAIR_DOCUMENT } from '../repair-record.ts';
 import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
 import { type BundleFiles, isSealedAlike, openBeside, readBundleFile } from './bundle-files.ts';
 import { isOwnDocument } from './layout.ts';
+import { copyPaths } from './unexported-files.ts';
 
 /**
  * The store's files that are never encrypted. They hold no secret, and an abort must be able to write them for a user
@@ -106,7 +107,8 @@ export async function sealedOtherwise(at: BundleFiles): Promise<string[]> {
 /** The paths of the store's files that hold keys and are not encrypted. */
 export async function plainKeyDocuments(files: BundleFiles['files'], directory: string): Promise<string[]> {
   const found: string[] = [];
-  for (const path of EXPORTED_DOCUMENTS.filter(isKeyDocument).map((name) => documentPath(directory, name))) {
+  const documents = EXPORTED_DOCUMENTS.filter(isKeyDocument).map((name) => documentPath(directory, name));
+  for (const path of [...documents, ...(await copyPaths({ files, directory }))]) {
     const bytes = await files.read(path);
     if (bytes !== undefined && !isEncrypted(bytes, path)) found.push(path);
   }
@@ -114,7 +116,7 @@ export async function plainKeyDocuments(files: BundleFiles['files'], directory: 
 }
 
 /** Whether a file is encrypted. A damaged age file counts as encrypted, and is reported when it is read. */
-function isEncrypted(bytes: Uint8Array, path: string): boolean {
+export function isEncrypted(bytes: Uint8Array, path: string): boolean {
   try {
     return encryptionOf(bytes, path) !== undefined;
   } catch {

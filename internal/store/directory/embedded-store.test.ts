@@ -169,7 +169,8 @@ describe('a bundle in a store', () => {
 
     await store.settlePrevious('Remove');
 
-    expect(readdirSync(directory).sort()).toEqual(['lock', 'secrets.yaml']);
+    expect(readdirSync(directory).sort()).toEqual(['documents', 'lock', 'secrets.yaml']);
+    expect(await store.kept.copies()).toMatchObject([{ state: 'current' }]);
   });
 
   it('stays age-encrypted through a rotation, and the rotation record and the previous bundle are encrypted too', async () => {

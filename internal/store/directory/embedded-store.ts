@@ -1,5 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type BundleCredentials, BundleError, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
@@ -12,7 +12,8 @@ import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
 import { readStraysFor } from '../lost-rotation.ts';
-import type { ClusterStore } from '../store.ts';
+import { whyOutdated } from '../outdated-bundle.ts';
+import type { ClusterStore, KeptKeys } from '../store.ts';
 import { readAccess } from './access-files.ts';
 import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
 import { appendAuditEntry, parseAudit } from './audit.ts';
@@ -32,6 +33,7 @@ import { setAsideDamaged } from './damaged-files.ts';
 import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { keepOutOfGit, letIntoGit, renewGitRules, storeGitRules } from './git-guard.ts';
+import { isUnknownBundle, keptKeys } from './kept-keys.ts';
 import { writeLaterOutcomes } from './later-outcomes.ts';
 import { credentialPath, EXPORT_MARKER } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
@@ -74,12 +76,15 @@ export interface EmbeddedStoreOptions {
 /** A cluster directory on this host. */
 export interface EmbeddedStore extends ClusterStore {
   readonly directory: string;
+  readonly kept: KeptKeys;
   /** File modes that were corrected or that the user should correct, one sentence each. */
   readonly repairs: readonly string[];
   /** A warning for each replaced bundle that `acquireLock` could not encrypt for the bundle's recipients. */
   readonly resealWarnings: readonly string[];
   /** Whether `acquireLock` has rewritten a file, so that it is encrypted like the bundle. */
   readonly hasResealed: boolean;
+  /** Whether one of the store's files is not encrypted like the bundle. */
+  isSealedOtherwise(): Promise<boolean>;
   /**
    * Takes the cluster lock, so that only one process acts on the cluster, and removes files that a killed process left
    * half-written. `takeOver` takes the lock from an owner whose liveness cannot be checked: one on another host, or on
@@ -114,6 +119,7 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
 class DirectoryStore implements EmbeddedStore {
   readonly directory: string;
   readonly repairs: readonly string[];
+  readonly kept: KeptKeys;
   resealWarnings: readonly string[] = [];
   hasResealed = false;
   readonly #reach: Pick<EmbeddedStoreOptions, 'access' | 'defaultKubeconfigs'>;
@@ -130,6 +136,8 @@ class DirectoryStore implements EmbeddedStore {
   #lock: HeldLock | undefined;
   /** Whether an operation has changed under the lock that this store holds, so that the user has files to commit. */
   #isOperating = false;
+  /** Whether the bundle was already outdated when the lock was taken, and so when the admission checked it. */
+  #wasOutdated = false;
 
   constructor(options: EmbeddedStoreOptions, files: StoreFileSystem, found: Inspection) {
     const { directory, clock = createSystemClock(), processes = createProcesses(), random = randomBytes } = options;
@@ -171,6 +179,12 @@ class DirectoryStore implements EmbeddedStore {
     });
     const operations = { directory: join(directory, 'operations'), newUid: randomUUID, known: new Map() };
     this.#operations = { files, uniqueName, now, ...operations };
+    this.kept = keptKeys({
+      store: this,
+      at: this.#bundles,
+      write: (work) => this.#keepOutOfGit().then(() => this.#write(work)),
+      withBundle: (path) => new DirectoryStore(options, files, { ...found, bundleName: relative(directory, path) }),
+    });
   }
 
   async acquireLock(options: { readonly purpose: string; readonly takeOver?: boolean }): Promise<HeldLock> {
@@ -194,7 +208,7 @@ class DirectoryStore implements EmbeddedStore {
 
   /**
    * Encrypts the files beside the bundle in the same way as the bundle. If the user cannot do that for one file, the
-   * others stay usable.
+   * others stay usable. An outdated bundle may name a recipient who was removed since, so nothing follows it.
    */
   async #reseal(): Promise<void> {
     const skip = (error: unknown): [] => {
@@ -204,6 +218,15 @@ class DirectoryStore implements EmbeddedStore {
     const changed = (): void => {
       this.hasResealed = true;
     };
+    this.#wasOutdated = typeof (await whyOutdated(this).catch(skip)) === 'string';
+    if (this.#wasOutdated || (await isUnknownBundle(this.kept).catch(skip)) === true) {
+      const differs = (await this.isSealedOtherwise().catch(skip)) === true;
+      this.resealWarnings = differs
+        ? ["the bundle lacks the keys of a rotation, so Ichor's files keep their own encryption"]
+        : [];
+      return;
+    }
+    if ((await this.kept.follow().catch(skip)) === true && (await this.readBundle()).encrypted) changed();
     for (const name of await sealedOtherwise(this.#bundles).catch(skip)) {
       const text = await this.#documentFiles.readDocument(name).catch(skip);
       if (typeof text === 'string')
@@ -211,6 +234,10 @@ class DirectoryStore implements EmbeddedStore {
     }
     if ((await this.#write(() => resealRecordFile(this.#bundles)).catch(skip)) === true) changed();
     this.resealWarnings = await this.#write(() => resealReplacedBundles(this.#bundles, changed)).catch(skip);
+  }
+
+  async isSealedOtherwise(): Promise<boolean> {
+    return (await sealedOtherwise(this.#bundles)).length > 0;
   }
 
   async releaseLock(): Promise<void> {
@@ -257,6 +284,11 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   async replaceBundle(...[expected, replacements]: Parameters<ClusterStore['replaceBundle']>) {
+    const outdated = this.#wasOutdated ? undefined : await whyOutdated(this);
+    if (outdated !== undefined) {
+      const problem = `was overwritten with an older bundle: ${outdated}. ichor cluster status gives the next step`;
+      throw new StoreError('conflict', this.kept.bundlePath, problem);
+    }
     if (this.#lock !== undefined) await this.#documents.takeAttachments();
     return this.#asOwner('replace the bundle', () => replaceBundleFile(this.#bundles, expected, replacements));
   }

@@ -3,7 +3,7 @@ import { join, relative, sep } from 'node:path';
 import { excludeFromGit, gitPattern, stopExcludingFromGit, visibleToGit } from '../../../pkg/files/index.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
-import { credentialPath, isOwnDocument } from './layout.ts';
+import { credentialPath, isOwnDocument, LAST_EXPORT, UNEXPORTED_PATTERN } from './layout.ts';
 import type { Inspection } from './modes.ts';
 
 /** What to keep out of git in one directory. */
@@ -55,14 +55,22 @@ export function storeGitRules(
   paths: readonly string[],
 ): GitRules {
   const further = paths.map((path) => relative(directory, path));
-  const likeBundle = ['rotation.yaml', ...RECORD_DOCUMENTS, 'secrets.previous-*.yaml'];
+  const likeBundle = ['rotation.yaml', ...RECORD_DOCUMENTS, 'secrets.previous-*.yaml', UNEXPORTED_PATTERN];
   const inUse = (['talosconfig', 'kubeconfig'] as const).map((name) =>
     relative(directory, credentialPath(directory, name)),
   );
   const credentials = inUse.flatMap((path) => [`${path}.new`, `${path}.old`, `${path}.backup-*`]);
   // The bundle and current credentials get ignore rules, but are not required to be ignored: the user may track them on
   // purpose, as with git-crypt.
-  const ignore = [...likeBundle, ...further.map(gitPattern), ...inUse, ...credentials, 'archive/secrets-*', 'lock/'];
+  const ignore = [
+    ...likeBundle,
+    ...further.map(gitPattern),
+    ...inUse,
+    ...credentials,
+    'archive/secrets-*',
+    'lock/',
+    LAST_EXPORT,
+  ];
   return bundle.isEncrypted
     ? { ignore, plain: credentials, isMovable: true }
     : {

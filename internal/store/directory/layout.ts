@@ -28,6 +28,17 @@ export const REGISTRATION_NAME = 'registered-as.json';
 /** Records the last export: the time of the last change that it has, then the fingerprints of the keys that it keeps. */
 export const EXPORT_MARKER = 'bundle-exported';
 
+/** Records where the last export went. Git ignores it, so a checkout cannot take it back. */
+export const LAST_EXPORT = 'documents/last-export.json';
+
+/** The git pattern for the copies that {@link isUnexportedCopy} names. */
+export const UNEXPORTED_PATTERN = 'documents/unexported.*.yaml';
+
+/** Whether a file in `documents/` is a copy of the bundle. This is no document name, so no listing includes it. */
+export function isUnexportedCopy(name: string): boolean {
+  return /^unexported\.[0-9a-f]{12}\.yaml$/.test(name);
+}
+
 /** The bundle that the directory's `topf.yaml` names with `secretsPath`, relative to the directory. Errors: `malformed`. */
 export function topfBundleName(directory: string): string | undefined {
   const path = join(directory, 'topf.yaml');
@@ -82,7 +93,8 @@ export function ownFiles(directory: string): (path: string) => boolean {
   return (path) => {
     const [folder, name] = [dirname(path), basename(path)];
     if (folder === directory) return isOwnFile(name);
-    if (folder === join(directory, 'documents')) return isOwnDocument(name) || name.startsWith('damaged-');
+    if (folder === join(directory, 'documents'))
+      return isOwnDocument(name) || isUnexportedCopy(name) || name.startsWith('damaged-');
     return basename(folder) === 'archive' && ARCHIVED.test(name);
   };
 }

@@ -5,6 +5,7 @@ import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
 import { encryptedBundleAdvice } from './encrypted-bundle.ts';
 import type { FileFacts, StoreFileSystem } from './file-system.ts';
 import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from './layout.ts';
+import { copyPaths } from './unexported-files.ts';
 
 /** The directory to inspect, and the user who must own its files. */
 export interface ModeOptions {
@@ -62,7 +63,10 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
 async function bundleNameIn(files: StoreFileSystem, directory: string): Promise<string> {
   for (const name of bundleNames(directory)) if ((await look(files, join(directory, name))) !== undefined) return name;
   const expected = join(directory, topfBundleName(directory) ?? 'secrets.yaml');
-  throw missingBundle(expected, await encryptedBundleAdvice(files, directory));
+  const [copy, ...others] = await copyPaths({ files, directory });
+  const kept =
+    copy && `The keys of a rotation are in ${[copy, ...others].join(' and ')}. Copy that file to the bundle's place`;
+  throw missingBundle(expected, kept ?? (await encryptedBundleAdvice(files, directory)));
 }
 
 async function checkOwner(files: StoreFileSystem, options: ModeOptions, path: string, levels: number): Promise<void> {

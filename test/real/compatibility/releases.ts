@@ -6,6 +6,7 @@ import { interruptedRotations, stopsOf, type Tier } from './interrupted-rotation
 import { releaseForSuite } from './released-lab.ts';
 import { sameAnswers } from './same-answers.ts';
 import { sameInterface } from './same-interface.ts';
+import { sharedDirectory } from './shared-directory.ts';
 import { stalledDrain } from './stalled-drain.ts';
 import { storedDocuments } from './stored-documents.ts';
 import { storedFields, storedLeak, storedOutcomes } from './stored-fields.ts';
@@ -39,6 +40,7 @@ function comparisons(commit: Release, { tree, released }: ReturnType<typeof rele
   if (commit === 'eb35aefc') storedLeak(released);
   if (isSince('1b907d97')) storedOutcomes(released);
   if (isSince('ecaa2f9f')) interruptedDrain(released);
+  if (commit === '9e5bbeb2') sharedDirectory(released);
   finishedDirectory(released);
   sameInterface(tree);
 }

@@ -21,7 +21,23 @@ export function journeyOf(seed: number, store?: Journey['store']): Journey {
   // Drop scheduled rotations if the user supplies a bundle, because they would generate other secrets.
   const hasBundle = steps.some((step) => 'to' in step && step.to !== undefined);
   const drawn = steps.filter((step) => !hasBundle || step.do !== 'schedule');
-  return { seed, store, cluster, steps: withRoutine(seed, drawn, usual), isFrugal: random.chance(0.5) };
+  return {
+    seed,
+    store,
+    cluster,
+    steps: withRoutine(seed, withWriteBack(seed, drawn), usual),
+    isFrugal: random.chance(0.5),
+  };
+}
+
+/** Sometimes the owner's tool writes the old files back, at any time after the first rotation has begun. */
+function withWriteBack(seed: number, steps: readonly Step[]): readonly Step[] {
+  const random = createRandom(seed, 'journey/write-back');
+  if (!random.chance(0.2)) return steps;
+  const first = steps.findIndex((step) => step.do === 'rotate' || step.do === 'leak');
+  const exporting: Step[] = random.chance(0.3) ? [{ do: 'export' }] : [];
+  const step: Step = { do: 'write-back', back: random.pick([1, 2, 9]) };
+  return steps.toSpliced(random.between(first + 1, steps.length), 0, ...exporting, step);
 }
 
 /** Randomly adds routine steps: a backup at the start, and another rotation of the same secrets at the end. */
@@ -104,6 +120,7 @@ function stepOf(random: Random, { kind, isStopped }: Event, cluster: ClusterSpec
       return { do: kind, imports: random.chance(0.5) };
     case 'restore-store':
     case 'revert-tracked':
+    case 'write-back':
       return { do: kind, back: random.pick([1, 1, 2, 3]) };
     case 'lose-store':
       return { do: kind, importsExport: random.chance(0.5) };

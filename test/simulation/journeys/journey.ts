@@ -43,8 +43,11 @@ export type Step =
   | { readonly do: 'repeat' | 'abort' | 'config-apply'; readonly stop?: Stop | undefined }
   /** `exclude` resumes without the workers that are off. `follow` does what Ichor prints, until it asks for nothing. */
   | { readonly do: 'backup' | 'export' | 'exclude' | 'follow' | 'power-on' | 'change-token' | 'schedule' }
-  /** Restores the store to its state `back` commands ago. `revert-tracked` restores only the files that git tracks. */
-  | { readonly do: 'restore-store' | 'revert-tracked'; readonly back: number }
+  /**
+   * Restores the store to its state `back` commands ago. `revert-tracked` restores only the files that git tracks. With
+   * `write-back`, the owner's tool writes the bundle and the credentials of that time back.
+   */
+  | { readonly do: 'restore-store' | 'revert-tracked' | 'write-back'; readonly back: number }
   /** A colleague copies the directory, or imports the cluster. `switch-store` changes whose copy runs the commands. */
   | { readonly do: 'copy-store'; readonly imports?: boolean | undefined }
   /**

@@ -5,7 +5,7 @@ import type { Step } from './journey.ts';
 
 /** Whether a step would destroy the last copy, on a node or in the store, of a key that an object in etcd needs. */
 export function destroysLastKey(world: World, step: Step, stored: readonly HeldSecret[]): boolean {
-  const losesStore = /^(lose-store|restore-store|revert-tracked)$/.test(step.do);
+  const losesStore = /^(lose-store|restore-store|revert-tracked|write-back)$/.test(step.do);
   const reverted = step.do === 'revert-node' ? step.node : undefined;
   const lost = step.do === 'replace-node' || step.do === 'lose-node' ? step.node : undefined;
   if (!losesStore && (reverted ?? lost) === undefined) return false;

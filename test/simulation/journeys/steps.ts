@@ -8,6 +8,7 @@ import { destroysLastKey } from './last-key.ts';
 import { leak } from './leak.ts';
 import { createMachines } from './machines.ts';
 import { currentConfig } from './new-config.ts';
+import { GENERATED } from './stores.ts';
 import { createTerminal } from './terminal.ts';
 import { Violation, type Witness } from './witness.ts';
 
@@ -47,7 +48,7 @@ export async function takeSteps(
   const desk = createDesk(witness, terminal, machines, { isFrugal: journey.isFrugal === true, answerSecondLeak });
   const backups = createBackups(witness, terminal, home);
   /** For each of the user's commands, the functions that restore the store to its state before that command. */
-  let copies: Record<'restore-store' | 'revert-tracked', () => unknown>[] = [];
+  let copies: Record<'restore-store' | 'revert-tracked' | 'write-back', () => unknown>[] = [];
   let wasRefused = false;
   let last: string | undefined;
   /** The command line of a leak response that has not changed a node yet. The user repeats it until it does. */
@@ -159,6 +160,7 @@ export async function takeSteps(
         return terminal.store().useAsBundle(readFileSync(exported as string, 'utf8'));
       case 'restore-store':
       case 'revert-tracked':
+      case 'write-back':
         return (copies.at(-step.back) ?? copies[0])?.[step.do]();
       case 'copy-store':
         return terminal.copyStore(step.imports === true);
@@ -189,7 +191,11 @@ export async function takeSteps(
   if (imported.code !== 0) throw new Violation('cluster-imports', /error: .*/.exec(imported.output)?.[0] ?? '');
   for (const step of journey.steps) {
     if (/^(rotate|leak|repeat|abort|follow)$/.test(step.do))
-      copies.push({ 'restore-store': terminal.store().copy(), 'revert-tracked': terminal.store().commit() });
+      copies.push({
+        'restore-store': terminal.store().copy(),
+        'revert-tracked': terminal.store().commit(),
+        'write-back': terminal.store().commit(GENERATED),
+      });
     const isSkipped = !journey.isReckless && destroysLastKey(world, step, (await terminal.stored()).all);
     story.push(
       `--- ${JSON.stringify(step)}${isSkipped ? ' is skipped, because it destroys the last copy of a key' : ''}`,

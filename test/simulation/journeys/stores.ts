@@ -31,8 +31,9 @@ export interface Store {
   copy(): () => void;
   /**
    * Simulates a git commit of the bundle and the other tracked files. Returns a function that checks that commit out.
+   * In a directory, `names` selects other files.
    */
-  commit(): () => unknown;
+  commit(names?: readonly string[]): () => unknown;
   /** Replaces the store's bundle with this text, as a user does who restores an export. */
   useAsBundle(text: string): unknown;
   views?(): Promise<Views>;
@@ -41,6 +42,9 @@ export interface Store {
 
 /** The entries of a cluster directory that are committed to git. See docs/reference/cluster-folder.md. */
 const TRACKED = ['secrets.yaml', 'operations', 'audit.jsonl', 'imported-from.json'];
+
+/** The files that an owner's tool, such as Terraform, writes from its own state. */
+export const GENERATED = ['secrets.yaml', 'talosconfig', 'kubeconfig'];
 
 export function directoryStore(directory: string): Store & { empty(): void } {
   let copies = 0;
@@ -72,10 +76,10 @@ export function directoryStore(directory: string): Store & { empty(): void } {
         cpSync(path, directory, { recursive: true });
       };
     },
-    commit() {
+    commit(names = TRACKED) {
       const path = save();
       return () => {
-        for (const name of TRACKED) {
+        for (const name of names) {
           rmSync(join(directory, name), { recursive: true, force: true });
           if (existsSync(join(path, name))) cpSync(join(path, name), join(directory, name), { recursive: true });
         }

@@ -41,7 +41,7 @@ export async function travel(journey: Journey): Promise<Outcome> {
 function dependsOnStore(step: Step): boolean {
   return (
     ('stop' in step && step.stop !== undefined) ||
-    /^(schedule|restore-store|revert-tracked|switch-store|use-export)$/.test(step.do)
+    /^(schedule|restore-store|revert-tracked|write-back|switch-store|use-export)$/.test(step.do)
   );
 }
 

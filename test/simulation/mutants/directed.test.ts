@@ -141,7 +141,7 @@ const DIRECTED: readonly Directed[] = [
     edits: [
       edit(
         'internal/operations/recovery/next-step.ts',
-        'return outdatedStep(nodes.outdated, nodes.unordered, stored.directory)',
+        'return outdatedStep(facts, nodes.outdated, nodes.unordered)',
         "return toRepair('Bring the nodes back to the bundle.').advice",
       ),
     ],

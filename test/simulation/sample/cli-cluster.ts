@@ -11,11 +11,16 @@ import { createFaultPlan, createProcess, createSimConnections } from '../ports/i
 
 export const mint = await createMint(4);
 
+type Surroundings = Pick<CliOptions, 'answers' | 'stdin' | 'isTerminal' | 'size' | 'env'> & {
+  /** The default store is quick, and writes no rules for git. */
+  readonly openStore?: typeof openQuickStore;
+};
+
 /** A simulated cluster with a real directory. Time passes only while a command sleeps. */
 export async function aCluster(
   controlPlanes: number,
   more = {},
-  terminal: Pick<CliOptions, 'answers' | 'stdin' | 'isTerminal' | 'size' | 'env'> = {},
+  { openStore = openQuickStore, ...terminal }: Surroundings = {},
 ) {
   const folder = aFolder();
   onTestFinished(() => folder[Symbol.dispose]());
@@ -43,7 +48,7 @@ export async function aCluster(
       ...terminal,
     });
     const clock = { ...world.clock, sleep };
-    const code = await runCli(line.split(' '), { ...environment, clock, openStore: openQuickStore });
+    const code = await runCli(line.split(' '), { ...environment, clock, openStore });
     return { code, ...printed, questions };
   }
   /** Runs a command that loses one call, a reboot or an apply in the given mode, and is stopped at that moment. */

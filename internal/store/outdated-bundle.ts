@@ -1,10 +1,10 @@
-import { TARGETS } from '../../../api/v1alpha1/index.ts';
-import type { History } from '../../rotation/history/changes.ts';
-import { replacementOf } from '../../rotation/history/order.ts';
-import { readBundleValues, readChanges } from '../../store/changes.ts';
-import { readHistory } from '../../store/cluster-history.ts';
-import type { ClusterStore } from '../../store/index.ts';
-import { hasUnfinishedRotation } from '../operations.ts';
+import { TARGETS } from '../../api/v1alpha1/index.ts';
+import type { History } from '../rotation/history/changes.ts';
+import { replacementOf } from '../rotation/history/order.ts';
+import { readBundleValues, readChanges } from './changes.ts';
+import { readHistory } from './cluster-history.ts';
+import { readKnowledge } from './knowledge.ts';
+import type { ClusterStore } from './store.ts';
 
 /** Reads as much of the rotation history as it can, so that a damaged record or operation cannot fail an export. */
 export function historyForExport(store: ClusterStore): Promise<History> {
@@ -16,15 +16,13 @@ export function historyForExport(store: ClusterStore): Promise<History> {
 /** Why the bundle is outdated, if the store's own history shows that. Contacts no node. */
 export async function whyOutdated(store: ClusterStore): Promise<string | undefined> {
   const { bundle } = await store.readBundle();
-  const isRotating = await hasUnfinishedRotation(store).catch(() => true);
+  const isRotating = await readKnowledge(store).then(
+    ({ isUnfinished }) => isUnfinished,
+    () => true,
+  );
   // During a rotation, count only completed changes: a secret is replaced on the nodes before it is in the bundle.
   const history = (await historyForExport(store)).filter(({ outcome }) => outcome === 'completed' || !isRotating);
   const own = await readBundleValues(store, bundle);
   const replaced = TARGETS.filter((target) => replacementOf(history, target, own[target] ?? '') !== undefined);
   return replaced.length === 0 ? undefined : `a rotation has replaced its ${replaced.join(', ')}`;
-}
-
-/** The warning for an export of an outdated bundle. */
-export function outdatedWarning(why: string): string {
-  return `this export is outdated: ${why}. Keep it only for the keys of earlier backups, and generate no config from it.`;
 }

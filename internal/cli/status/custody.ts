@@ -1,0 +1,38 @@
+import { isBundleBackupStale } from '../../operations/export/directory.ts';
+import { copyName } from '../../store/owner-steps.ts';
+import type { UnexportedCopy } from '../../store/store.ts';
+import type { Invocation } from '../command.ts';
+import { commandFor, type OpenedTarget } from '../open-target.ts';
+import { storeCommandFor } from '../rotate/suggest.ts';
+
+/** Where a directory's keys are besides the bundle, as fields and as lines of the status. */
+export async function custodyOf(
+  invocation: Invocation,
+  cluster: OpenedTarget,
+  isOutdated: boolean,
+): Promise<{ readonly value: object; readonly lines: readonly string[] }> {
+  if (cluster.kind !== 'directory') return { value: {}, lines: [] };
+  const copies = await cluster.store.kept.copies();
+  const last = await cluster.store.kept.lastExport();
+  const isStale = await isBundleBackupStale(cluster);
+  // If the bundle has lost a copy's keys, the next step comes before any export.
+  const isDue = copies.some(({ state }) => state !== 'other-keys') || (isStale && !(isOutdated && copies.length > 0));
+  const exporting = storeCommandFor(invocation, cluster, 'cluster bundle-export');
+  const texts: Record<UnexportedCopy['state'], string> = {
+    current: 'keeps the new keys until you export them.',
+    behind: `is older than the bundle, and may have other readers. To update it, run: ${commandFor(invocation, cluster, 'config apply')}`,
+    'other-keys': `has keys that the bundle lacks.${isOutdated ? '' : ' If no node uses them, move it to your backups.'}`,
+  };
+  return {
+    value: {
+      ...(isStale && { bundleBackupStale: true }),
+      ...(copies.length > 0 && { unexported: copies.map(({ path, encrypted }) => ({ path, encrypted })) }),
+      ...(last && { lastExport: last.path }),
+    },
+    lines: [
+      ...(last ? [`last export: ${last.path}`] : []),
+      ...(isDue ? [`A rotation changed the bundle. To back it up, run: ${exporting}`] : []),
+      ...copies.map((copy) => `${copyName(cluster.directory, copy)} ${texts[copy.state]}`),
+    ],
+  };
+}

@@ -1,0 +1,76 @@
+import type { NextStep } from '../../../api/v1alpha1/index.ts';
+import { knownLeaks } from '../../engine/leaks/exposure.ts';
+import { secretsInConfig } from '../../engine/leaks/held.ts';
+import { isKnown } from '../../rotation/context.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
+import { type ClusterContext, createClusterView } from '../cluster-view.ts';
+import { draftOperation } from '../operations.ts';
+import { REPAIR } from '../recovery/inspect.ts';
+import { readOutdated } from '../status/outdated.ts';
+import { isAmong, readSources, type Source } from './sources.ts';
+
+/** A source whose secrets the cluster uses. */
+export interface Confirmed extends Source {
+  /** The config of a control plane that has them. It holds keys. */
+  readonly config: string;
+}
+
+/** Whether a directory's bundle can be restored now. */
+export interface Restorable {
+  readonly source?: Confirmed | undefined;
+  /** Otherwise, what the owner can do about a file that may have the current keys. */
+  readonly advice?: string | undefined;
+}
+
+/** Asks the nodes whether a copy or the last export has the current keys. Without such a file, it makes no call. */
+export async function findRestorable(cluster: ClusterContext): Promise<Restorable> {
+  const { sources, problems } = await readSources(cluster.store);
+  const advice = problems.map((problem) => `${problem} Once it can be, ichor cluster credentials restores them.`);
+  for (const source of sources) {
+    const answer = await confirm(cluster, source);
+    if (typeof answer === 'object') return { source: answer };
+    if (answer === 'refuted') continue;
+    const save = source.isExport ? '' : ' Meanwhile, ichor cluster bundle-export saves them to a new file.';
+    advice.push(
+      `${source.document.path} has keys that the bundle lacks. Once a control plane answers, ichor cluster credentials restores them.${save}`,
+    );
+  }
+  return { advice: advice.join(' ') || undefined };
+}
+
+/** The step that restores the bundle from this file. */
+export function restoreStep({ document }: Source): NextStep {
+  const description = `Restore the bundle and the credentials from ${document.path}.`;
+  return { action: 'run', description, args: ['cluster', 'credentials'] };
+}
+
+/**
+ * A source is confirmed if the directory would be current with it, it brings back no secret that a leak response has
+ * revoked, and a control plane has the secrets that it adds.
+ */
+async function confirm(cluster: ClusterContext, source: Source): Promise<Confirmed | 'refuted' | 'unreachable'> {
+  const { store, missing } = source;
+  const { clock } = cluster;
+  using view = createClusterView({ store, clock, connections: cluster.view.session.connections });
+  const { session } = view;
+  const { machines } = await view.observe(draftOperation(REPAIR, clock.now()));
+  if (machines.every(({ talos }) => !talos.known && talos.why === 'unreachable')) return 'unreachable';
+  const { targets, revived, claim } = await readOutdated(store, session, machines);
+  const isRevived = missing.some(({ target }) => revived.includes(target));
+  const isRevoked = leakedAmong(await knownLeaks(store, session, machines), missing).some(({ revoked }) => revoked);
+  if ((targets.length > 0 && claim === undefined) || isRevived || isRevoked) return 'refuted';
+  const rotating = (await readKnowledge(store)).records.flatMap((record) => record.targets);
+  for (const plane of machines.filter((each) => each.role === 'controlplane' && isKnown(each))) {
+    const answer = await session.talos(plane, (client) => client.configuration('active')).catch(() => undefined);
+    if (answer === undefined) continue;
+    const config = answer.config.expose();
+    const held = secretsInConfig(config, `the config of ${plane.name}`);
+    // A rotation may have dropped a secret already, and a node need not have a local encryption key or an identity.
+    const expected = missing.filter(
+      ({ target }) => !rotating.includes(target) && held.some((each) => each.target === target),
+    );
+    if (expected.every((secret) => isAmong(held, secret))) return { ...source, config };
+  }
+  return 'refuted';
+}

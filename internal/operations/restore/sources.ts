@@ -1,0 +1,58 @@
+import type { BundleDocument } from '../../../pkg/bundle/index.ts';
+import { messageOf } from '../../../pkg/errors/index.ts';
+import { secretsInBundle, secretsInReplacements } from '../../engine/leaks/held.ts';
+import type { HeldSecret } from '../../rotation/leaks.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
+import { whyOutdated } from '../../store/outdated-bundle.ts';
+
+/** An unexported copy or the last export, if it has secrets that the directory otherwise lacks. */
+export interface Source {
+  readonly document: BundleDocument;
+  readonly isExport: boolean;
+  /** The directory as it would be after the restore. It is only for reading. */
+  readonly store: ClusterStore;
+  /** Its secrets that are in neither the bundle nor a rotation record. */
+  readonly missing: readonly HeldSecret[];
+}
+
+/** What a directory's bundle could be restored from. */
+export interface Sources {
+  readonly sources: readonly Source[];
+  /** A sentence for each file that cannot be read. */
+  readonly problems: readonly string[];
+}
+
+/** Finds the files with keys that the bundle has lost, and that no known rotation has replaced. Contacts no node. */
+export async function readSources(directory: ClusterStore): Promise<Sources> {
+  const { kept } = directory;
+  const [sources, problems]: [Source[], string[]] = [[], []];
+  if (kept === undefined) return { sources, problems };
+  const copies = (await kept.copies()).filter(({ state }) => state === 'other-keys');
+  const last = await kept.lastExport();
+  for (const { path } of [...copies, ...(last?.isCovered === false ? [last] : [])]) {
+    try {
+      const store = kept.withBundle(path);
+      const document = await store.readBundle();
+      if (await whyOutdated(store)) continue;
+      const present = await directory.readBundle().catch(() => undefined);
+      const held = [
+        ...(present ? secretsInBundle(present.bundle) : []),
+        ...(await readKnowledge(store)).records.flatMap(({ secrets }) => secretsInReplacements(secrets)),
+      ];
+      const missing = secretsInBundle(document.bundle).filter((secret) => !isAmong(held, secret));
+      if (missing.length > 0 || !present) sources.push({ document, store, missing, isExport: path === last?.path });
+    } catch (error) {
+      const isGone = (error as { readonly kind?: unknown }).kind === 'missing';
+      const why = isGone ? 'it is no longer there' : messageOf(error).replace(`${path}: `, '');
+      problems.push(`The keys of a rotation were saved in ${path}, which cannot be read (${why}).`);
+    }
+  }
+  return { sources, problems };
+}
+
+export function isAmong(held: readonly HeldSecret[], { target, fingerprint, certificate }: HeldSecret): boolean {
+  return held.some(
+    (each) => each.target === target && each.fingerprint === fingerprint && each.certificate === certificate,
+  );
+}

@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import { openEmbeddedStore } from '../../../internal/store/index.ts';
+import { CHECK } from '../../simulation/sample/cli-cluster.ts';
+import { anOwnersDirectory } from '../../simulation/sample/owners-directory.ts';
+import { describeReal } from '../../support/real.ts';
+import { output } from '../../support/run.ts';
+import { aSopsUser } from '../../support/sops.ts';
+
+const [owner, departed] = [await aSopsUser(), await aSopsUser()];
+const COMMIT = 'git add -A; git -c user.name=t -c user.email=t@example.com commit -qm change';
+const REMOVE = `sops rotate -i --rm-age ${departed.recipient} secrets.yaml`;
+
+async function aRepository() {
+  const directory = await anOwnersDirectory({ env: owner.env, openStore: openEmbeddedStore });
+  const sh = (line: string) => output('sh', ['-ec', line], { cwd: directory.path, env: owner.env });
+  await sh('git init -q');
+  return { ...directory, sh };
+}
+
+describeReal('the copy of unexported keys', { programs: ['sops', 'git'] }, () => {
+  it('stays out of git if it is plain', async () => {
+    const { sh, rotate, copies } = await aRepository();
+    await rotate('talos-token');
+
+    expect(copies()).toHaveLength(1);
+    expect(await sh('git add -A; git ls-files documents')).toBe('');
+  });
+
+  it.each(['copy', 'export'])('survives a checkout that brings back a removed recipient, as the %s', async (source) => {
+    const { sh, run, ok, rotate, recover } = await aRepository();
+    const openToDeparted = () => sh(`grep -rl --exclude-dir .git ${departed.recipient} . || true`);
+    await sh(`sops encrypt -i --age ${owner.recipient},${departed.recipient} secrets.yaml; ${COMMIT}`);
+    await rotate('etcd-encryption --provider aesgcm');
+    await sh(REMOVE);
+    expect(await ok('cluster status')).toMatch(/unexported.* may have other readers.*ichor config apply/);
+    await ok('config apply');
+    await sh(COMMIT);
+    expect(await sh('git ls-files documents')).toBe('documents/encryption-patch.yaml\n');
+    if (source === 'export') await ok('cluster bundle-export --to saved.yaml');
+
+    await sh('git checkout -q HEAD~');
+    expect((await run('config apply --yes')).stderr).toContain('ichor cluster credentials --dir');
+    expect(await openToDeparted()).toBe('./secrets.yaml\n');
+    await ok('cluster bundle-export --to outdated.yaml');
+    await sh(source === 'export' ? 'cmp outdated.yaml secrets.yaml; rm outdated.yaml' : 'sops decrypt outdated.yaml');
+    await recover();
+
+    expect(await openToDeparted()).toBe('');
+    expect(await sh('sops decrypt documents/encryption-patch.yaml')).toContain('aesgcm');
+    await ok(CHECK);
+  });
+
+  it("is not replaced by an export's backup key in a SOPS bundle", async () => {
+    const { sh, ok, rotate, recover, remember } = await aRepository();
+    await sh(`sops encrypt -i --age ${owner.recipient} secrets.yaml`);
+    const writeBack = remember();
+    await rotate('talos-token');
+    const current = await sh('sops decrypt secrets.yaml');
+    await ok(`cluster bundle-export --to saved.age --recipient ${owner.recipient}`);
+    await sh('printenv SOPS_AGE_KEY > key');
+    writeBack();
+
+    await recover(' --identity key');
+
+    expect(await sh('sops decrypt secrets.yaml')).toBe(current);
+  });
+});
