@@ -2,10 +2,9 @@ import { basename, dirname, join } from 'node:path';
 import { differingTargets, extractBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type EncryptedFile, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { EXPORT_NAME } from '../../store/directory/encrypted-bundle.ts';
-import { isOwnFile, ownFiles } from '../../store/directory/layout.ts';
 import { documentsIn } from '../../store/documents.ts';
 import { findBundle } from '../../store/index.ts';
-import { encryptedCopyIn, isBundle } from '../stale/encrypted-copies.ts';
+import { encryptedCopyIn, isBundle, isOwnAnywhere } from '../stale/encrypted-copies.ts';
 import { collectFiles, SEARCH_LIMITS, secretsMatcher, workTreesOf } from '../stale/stale-files.ts';
 
 /** A file in which the owner seems to keep the cluster's bundle. */
@@ -47,12 +46,10 @@ export async function nearbySources(
   return sources.sort((a, b) => Number('encrypted' in a) - Number('encrypted' in b));
 }
 
-/** Whether Terraform, or Ichor for any cluster directory, wrote the file as a spare copy. */
+/** Whether Terraform or Ichor wrote the file as a spare copy. */
 function isBackup(path: string): boolean {
   const name = basename(path);
-  return (
-    name.endsWith('.backup') || EXPORT_NAME.test(name) || isOwnFile(name) || ownFiles(dirname(dirname(path)))(path)
-  );
+  return name.endsWith('.backup') || EXPORT_NAME.test(name) || isOwnAnywhere(path);
 }
 
 async function kindOf(text: string, path: string, bundle: SecretsBundle): Promise<NearbySource['kind'] | undefined> {

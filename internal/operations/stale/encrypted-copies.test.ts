@@ -80,6 +80,7 @@ describe('a plain bundle beside an encrypted one', () => {
       'prod/archive/secrets-0123456789ab.sops.yaml': keysOnly,
       'prod/archive/secrets-revoked-0123456789ab.sops.yaml': keysOnly,
       'prod/prod-export-20260131-120000-3fa9c1.yaml.age': age,
+      'lab/secrets.previous-0123456789ab.yaml': sops,
       'prod/wifi.age': 'age-encryption.org/v1\n-> X25519 AAAA\n',
       'prod/patch.yaml': `machine:\n  network: ${VALUE}\n${METADATA}`,
       'apps/unrelated.age': age,

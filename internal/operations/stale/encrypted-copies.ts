@@ -2,7 +2,7 @@ import { basename, dirname, join, sep } from 'node:path';
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { type EncryptedFile, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { likelyContent } from '../../store/directory/encrypted-bundle.ts';
-import { ownFiles } from '../../store/directory/layout.ts';
+import { isOwnFile, ownFiles } from '../../store/directory/layout.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readOrigin } from '../import/origin.ts';
 import { collectFiles, withWorkTrees } from './stale-files.ts';
@@ -32,13 +32,13 @@ export async function encryptedCopiesOf(
 ): Promise<EncryptedCopy[]> {
   const bundle = await store.readBundle();
   const origin = await readOrigin(directory);
-  const isOwn = ownFiles(directory);
   const used = [bundle.path, origin?.path, rotation?.to?.path, rotation?.to?.path?.replace(/#[^#]*$/, '')];
   const folders = [directory, dirname(bundle.path)];
   const isSourceKnown = bundle.encryption === 'sops' || origin !== undefined;
   const roots = isSourceKnown ? [directory] : await withWorkTrees(folders);
-  const found = await collectFiles({ roots, skips: (path) => used.includes(path) || isOwn(path) }, (text, path) =>
-    encryptedCopyIn(text, path, folders),
+  const found = await collectFiles(
+    { roots, skips: (path) => used.includes(path) || isOwnAnywhere(path) },
+    (text, path) => encryptedCopyIn(text, path, folders),
   );
   const below = found.filter(({ path }) => path.startsWith(join(directory, sep)));
   return below.some(isBundle) ? below : found.filter((each) => below.includes(each) || isBundle(each));
@@ -46,4 +46,9 @@ export async function encryptedCopiesOf(
 
 export function isBundle({ holds }: EncryptedCopy): boolean {
   return holds === 'bundle';
+}
+
+/** Whether Ichor wrote a file, for this cluster directory or for another one in the work tree. */
+export function isOwnAnywhere(path: string): boolean {
+  return isOwnFile(basename(path)) || ownFiles(dirname(dirname(path)))(path);
 }
