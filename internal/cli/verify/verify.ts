@@ -9,8 +9,9 @@ import { checkLiveName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { finishCredentials } from '../../operations/handoff/finish.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../../operations/operations.ts';
+import { removesCopy } from '../../rotation/owner-steps/afterwards.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
-import { mergesCredentials } from '../../store/owner-steps.ts';
+import { mergesCredentials, unexportedName } from '../../store/owner-steps.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import { clusterHeading, clusterIdentity } from '../confirm.ts';
@@ -97,7 +98,7 @@ async function nextSteps(
     ...(isSwitched ? [withShellLines('talosctl and kubectl need the new credentials:', [useNew])] : []),
     ...(tests.some(({ status }) => status.phase === 'Completed')
       ? [
-          `Back up the new bundle: ${storeCommandFor(invocation, target, 'cluster bundle-export')}`,
+          `Back up the new bundle${removesCopy(await unexportedName(store))}: ${storeCommandFor(invocation, target, 'cluster bundle-export')}`,
           'Regenerate saved machine configs. An old config would restore the old secrets.',
         ]
       : []),

@@ -97,8 +97,13 @@ function republishStep({ spec }: TalosOperation, issuer: string): OwnerStep {
   };
 }
 
+/** The clause that names the unexported copy in a step that exports the bundle. */
+export function removesCopy(unexported: string | undefined): string {
+  return unexported === undefined ? '' : `, which removes its copy ${unexported}`;
+}
+
 function bundleSteps(source: SourceOutcome | undefined, unexported: string | undefined): OwnerStep[] {
-  const removes = unexported === undefined ? '' : `, which removes its copy ${unexported}`;
+  const removes = removesCopy(unexported);
   const exporting = { command: 'cluster bundle-export', needsOnlyStore: true };
   const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
   if (source === undefined)

@@ -55,7 +55,7 @@ it('prints a routine plan and its summary in one order and on one screen each', 
     }),
   );
 
-  const words = (text) => text.replaceAll(/\d+/g, '0').split(/\s+/);
+  const words = (text) => text.replaceAll(/[\da-f]{12}|\d+/g, '0').split(/\s+/);
   expect(onTerminal.map(words)).toEqual(inPipe.map(words));
   const [plan, summary] = onTerminal;
   expect(rowsOf(plan).length, plan).toBeLessThanOrEqual(24);
