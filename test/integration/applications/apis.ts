@@ -14,8 +14,8 @@ export interface Api {
   /** Sends a request, and rejects unless it succeeds. A patch is a merge patch. */
   send(method: KubeRequest['method'], path: string, body?: object): Promise<unknown>;
   list<T>(path: string): Promise<T[]>;
-  /** Asks for an eviction, and returns the HTTP status. */
-  evict(pod: string, isDryRun: boolean): Promise<number>;
+  /** Asks for an eviction, and returns the HTTP status, with the reason and message of a refusal. */
+  evict(pod: string, isDryRun: boolean): Promise<string>;
 }
 
 type Send = (method: KubeRequest['method'], path: string, body?: object, alsoAccept?: number[]) => Promise<unknown>;
@@ -32,7 +32,10 @@ function apiOf(send: Send): Api {
         metadata: { name, namespace: NAMESPACE },
         deleteOptions,
       };
-      return Object(await send('POST', `${PODS}/${name}/eviction`, body, [404, 429, 500])).code;
+      const { code, reason, message } = Object(
+        await send('POST', `${PODS}/${name}/eviction`, body, [400, 403, 404, 429, 500]),
+      );
+      return [code, reason, message].filter(Boolean).join(' ');
     },
   };
 }

@@ -10,6 +10,7 @@ import { type Api, NODES, PODS, realApi, serverOf, worldApi } from './apis.ts';
 import { copyNodes, copyVolumes, createObjects, nodeText, reportedNodes } from './objects.ts';
 import { createTwins } from './twins.ts';
 import { viewOf } from './view.ts';
+import { startWebhook } from './webhook.ts';
 
 /** How long Kubernetes has to reach the world's state. */
 const PATIENCE_MS = 40_000;
@@ -18,7 +19,7 @@ const PATIENCE_MS = 40_000;
 const QUIET_MS = 300;
 
 /** The world and a real cluster, which are compared after every change. Each method rejects at a difference. */
-export interface Lockstep {
+export interface Lockstep extends Disposable {
   readonly world: Api;
   /** Each state that both have been in, and each eviction. */
   readonly story: readonly string[];
@@ -66,9 +67,11 @@ export async function startLockstep(site: Site, client: KubeClient): Promise<Loc
     agreed = now;
   }
 
+  const webhook = await startWebhook(real, twins.find);
   await createObjects(world, real);
   await compare();
   return {
+    ...webhook,
     world,
     story,
     async setCordon(node, unschedulable) {
@@ -78,9 +81,11 @@ export async function startLockstep(site: Site, client: KubeClient): Promise<Loc
     async evict(name) {
       const pod = (await real.list<PodObject>(PODS)).find((each) => twins.nameOf(each) === name);
       if (pod === undefined) return;
+      // Kubernetes goes first, because its webhook asks the world.
+      const answer = await real.evict(pod.metadata.name, false);
       const status = await world.evict(name, false);
       story.push(`eviction of ${name}: ${status}`);
-      expect(await real.evict(pod.metadata.name, false), lately()).toBe(status);
+      expect(answer, lately()).toBe(status);
       await compare();
     },
     async wait(seconds) {

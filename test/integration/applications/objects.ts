@@ -1,7 +1,7 @@
 // Copies the world's nodes, volumes and workloads to the real cluster.
 import { expect } from 'vitest';
 import type { KubeObject, NodeObject, WorkloadObject } from '../../../pkg/kube/index.ts';
-import { NAMESPACE, type Site } from '../../simulation/applications/world/model.ts';
+import { NAMESPACE, PINNED_NODE, type Site } from '../../simulation/applications/world/model.ts';
 import { type Api, BUDGETS, CLAIMS, NODES, VOLUMES } from './apis.ts';
 
 /** Holds a new pod back from the scheduler until the world has placed its twin. */
@@ -9,6 +9,10 @@ export const GATE = { schedulingGates: [{ name: 'test.ichor.dev/twin' }] };
 
 const SIZE = { storage: '1Gi' };
 const CLAIM = { accessModes: ['ReadWriteOnce'], resources: { requests: SIZE }, storageClassName: '' };
+
+/** Only one node has room for the large pods. */
+const roomOf = ({ metadata, status }: NodeObject) =>
+  metadata.name === PINNED_NODE && { allocatable: { ...Object(status).allocatable, memory: '1Ti' } };
 
 /** The prefix of the taints that kube-controller-manager derives from a Node's state. */
 const DERIVED = 'node.kubernetes.io/';
@@ -79,7 +83,7 @@ export const nodeText = (node: NodeObject): string =>
 export async function copyNodes(nodes: readonly NodeObject[], real: Api): Promise<void> {
   for (const node of nodes) {
     const path = `${NODES}/${node.metadata.name}`;
-    await real.send('PATCH', `${path}/status`, { status: node.status });
+    await real.send('PATCH', `${path}/status`, { status: { ...node.status, ...roomOf(node) } });
     await real.send('PATCH', path, { spec: { unschedulable: node.spec.unschedulable ?? null } });
     await expect.poll(async () => taintsOn(Object(await real.send('GET', path)))).toEqual(taintsFor(node));
   }

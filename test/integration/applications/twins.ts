@@ -1,7 +1,7 @@
 // Pairs each real pod with a pod of the world, and plays its kubelet.
 import { controllerOf, isKubeError, type PodObject } from '../../../pkg/kube/index.ts';
 import { isFinished } from '../../../pkg/kube/workloads/pods.ts';
-import type { Site } from '../../simulation/applications/world/model.ts';
+import type { Pod, Site } from '../../simulation/applications/world/model.ts';
 import { type Api, PODS } from './apis.ts';
 import { GATE } from './objects.ts';
 import { isReady, isTerminating } from './view.ts';
@@ -9,6 +9,8 @@ import { isReady, isTerminating } from './view.ts';
 export interface Twins {
   /** The name of a real pod's twin in the world, or a note that it has none. */
   nameOf(pod: PodObject): string;
+  /** The twin of the real pod with this name. */
+  find(name: string): Pod | undefined;
   /** Makes one pass over the real pods. */
   tend(): Promise<void>;
 }
@@ -34,6 +36,7 @@ export function createTwins(site: Site, world: Api, real: Api): Twins {
   const twins = new Map<string, PodObject>();
   const startedInBoot = new Map<string, number>();
   let isFirstStart = true;
+  let listed: readonly PodObject[] = [];
 
   const pathOf = ({ metadata }: PodObject): string => `${PODS}/${metadata.name}`;
   const remove = (pod: PodObject, options: object): Promise<unknown> =>
@@ -53,9 +56,9 @@ export function createTwins(site: Site, world: Api, real: Api): Twins {
       const isFromThePast = isFirstStart && isFinished(twin);
       if (found !== undefined) twins.set(found.metadata.uid, twin);
       else if ((isOperated(twin) || isFromThePast) && !pods.some((pod) => keyOf(pod) === keyOf(twin))) {
-        const { name, labels } = twin.metadata;
+        const { name, labels, finalizers } = twin.metadata;
         const spec = { ...twin.spec, ...(!isFromThePast && { ...GATE, nodeName: undefined }) };
-        await real.send('POST', PODS, { metadata: { name, labels }, spec });
+        await real.send('POST', PODS, { metadata: { name, labels, finalizers }, spec });
       }
     }
     return unpaired.filter((twin) => ![...twins.values()].includes(twin));
@@ -86,14 +89,19 @@ export function createTwins(site: Site, world: Api, real: Api): Twins {
     if (hasSeenReboot(pod) && !(twin && isFinished(twin))) return report(pod, 'Succeeded', false);
     if (twin === undefined) return isTerminating(pod) && remove(pod, { gracePeriodSeconds: 0 });
     if (pod.spec.nodeName === undefined) return release(pod, twin);
-    if (isFinished(pod)) return;
+    if (isFinished(pod)) return isTerminating(pod) && remove(pod, { gracePeriodSeconds: 0 });
     return report(pod, twin.status?.phase, mustBeReady || isReady(twin));
   }
 
   return {
     nameOf: (pod) => twins.get(pod.metadata.uid)?.metadata.name ?? `${pod.metadata.name} (no twin)`,
+    find(name) {
+      const twin = twins.get(listed.find(({ metadata }) => metadata.name === name)?.metadata.uid);
+      return site.apps.flatMap(({ pods }) => pods).find(({ uid }) => uid === twin?.metadata.uid);
+    },
     async tend() {
       const [simulated, pods] = await Promise.all([world.list<PodObject>(PODS), real.list<PodObject>(PODS)]);
+      listed = pods;
       const missing = await pair(simulated, pods);
       isFirstStart &&= missing.length > 0;
       for (const pod of pods.filter(({ metadata }) => twins.has(metadata.uid))) {

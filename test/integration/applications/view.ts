@@ -7,9 +7,14 @@ export const isReady = ({ status }: PodObject): boolean =>
 export const isTerminating = ({ metadata }: PodObject): boolean => metadata.deletionTimestamp !== undefined;
 
 function podText(pod: PodObject): string {
-  const { spec, status } = pod;
+  const { metadata, spec, status } = pod;
   const place = spec.nodeName ?? status?.conditions?.find(({ type }) => type === 'PodScheduled')?.reason;
-  return [place, status?.phase, isReady(pod) && 'ready', isTerminating(pod) && 'terminating']
+  return [
+    place,
+    status?.phase,
+    isReady(pod) && 'ready',
+    isTerminating(pod) && `terminating within ${metadata.deletionGracePeriodSeconds} s`,
+  ]
     .filter(Boolean)
     .join(', ');
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { beginReboot, createRandom } from '../../../internal/simulator/index.ts';
 import { controllerOf, type PodObject } from '../../../pkg/kube/index.ts';
-import { aScenario, REBOOTS } from '../../simulation/applications/builders.ts';
+import { aScenario, REBOOTS, reboots } from '../../simulation/applications/builders.ts';
 import { type Scenario, scenarioOf } from '../../simulation/applications/scenario.ts';
 import { livePods } from '../../simulation/applications/world/model.ts';
 import { createSite } from '../../simulation/applications/world/site.ts';
@@ -28,13 +28,17 @@ const CONTROLLER_MANAGER_FLAGS = [
  */
 async function compare({ seed, controlPlanes, workers, apps }: Scenario, { breaks = 0.3, evicts = 0.6 } = {}) {
   const world = await createCluster(seed, { controlPlanes, workers, shape: 'typed', version: '1.14.1' });
-  const site = await createSite(world, apps);
+  // The real cluster has no operator that would move a pod.
+  const site = await createSite(
+    world,
+    apps.map((app) => ({ ...app, webhook: app.webhook && { code: app.webhook.code } })),
+  );
   await using plane = await startControlPlane({
     controllerManager: true,
     controllerManagerFlags: CONTROLLER_MANAGER_FLAGS,
     scheduler: true,
   });
-  const both = await startLockstep(site, plane.client());
+  using both = await startLockstep(site, plane.client());
   const random = createRandom(seed, 'drains');
   const longestStart = Math.max(...apps.map(({ startSeconds }) => startSeconds));
 
@@ -78,8 +82,23 @@ describeReal(
       const scenario = aScenario('1+1', REBOOTS, { budget: { maxUnavailable: 1 } });
 
       expect(await compare(scenario, { breaks: 1, evicts: 1 })).toContainEqual(
-        expect.stringMatching(/^eviction .* 429$/),
+        expect.stringMatching(/^eviction .* 429 /),
       );
+    });
+
+    it('agrees on slow stops, a finalizer, a lack of room and the refusals of a webhook', async () => {
+      const scenario = reboots('1+1', [
+        { kind: 'StatefulSet', stop: 360, graceSeconds: 600 },
+        { stop: 'finalizer' },
+        { placement: 'large' },
+        ...([400, 403, 429] as const).map((code) => ({ webhook: { code } })),
+      ]);
+      const story = (await compare(scenario, { breaks: 0, evicts: 1 })).join('\n');
+
+      expect(story).toMatch(/pod alder-0: .*Running, terminating within 600 s/);
+      expect(story).toMatch(/pod birch-.*Succeeded, terminating within 0 s/);
+      expect(story).toMatch(/pod cedar-\S+ Unschedulable/);
+      for (const code of [400, 403, 429]) expect(story).toContain(`${code} admission webhook`);
     });
 
     it('holds back the later pods of a StatefulSet whose replica is sick', async () => {

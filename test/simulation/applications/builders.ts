@@ -1,3 +1,4 @@
+import type { Mishap } from './mishaps.ts';
 import type { Scenario } from './scenario.ts';
 import type { AppSpec, ClientSpec } from './world/model.ts';
 
@@ -16,4 +17,16 @@ export function anApp(more: Partial<AppSpec>): AppSpec {
 export function aScenario(size: string, flags: string, app: Partial<AppSpec>, more: Partial<Scenario> = {}): Scenario {
   const [controlPlanes, workers] = size.split('+').map(Number);
   return { seed: 1, controlPlanes, workers, flags, apps: [anApp(app)], ...more };
+}
+
+const NAMES = ['alder', 'birch', 'cedar', 'hazel', 'larch', 'maple', 'rowan'];
+
+/** Reboots under these applications, which are named alder, birch and so on. */
+export function reboots(size: string, apps: readonly Partial<AppSpec>[], more: Partial<Scenario> = {}): Scenario {
+  return aScenario(size, REBOOTS, {}, { ...more, apps: apps.map((app, at) => anApp({ ...app, name: NAMES[at] })) });
+}
+
+/** A mishap in the first drain or reboot of cp1. */
+export function during(step: 'drain' | 'reboot', what: Mishap['what'], seconds: number, more: Partial<Mishap> = {}) {
+  return { mishap: { what, stage: 'Accepting', during: { step, node: 'cp1' }, seconds, ...more } };
 }

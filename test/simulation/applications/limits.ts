@@ -1,32 +1,23 @@
-import type { Limit } from '../tally.ts';
 import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import { type Pin, pin, timesOf, told } from './pin.ts';
 import type { Finding } from './run.ts';
-import { type Scenario, scenarioOf } from './scenario.ts';
+import { plainScenarioOf } from './scenario.ts';
+import type { ClientSpec } from './world/model.ts';
 
-interface Pin {
-  /** A scenario that breaks exactly these rules. */
-  readonly scenario: Scenario;
-  readonly rules: readonly string[];
-  /** Whether a failure of one of these rules has this limit's cause. */
-  readonly when: (failure: Finding) => boolean;
-}
+/** The clients of the container that the message names. */
+const containerOf = ({ apps, message }: Finding): readonly ClientSpec[] =>
+  apps[0].containers[/^container (\d)/.exec(message)?.[1]] ?? [];
 
-const pin = (limit: Pin): Pin & Limit<Finding> => ({
-  ...limit,
-  meets: (failure) => limit.rules.includes(failure.rule) && limit.when(failure),
-});
+const losesLogAtSwitch = (failure: Finding): boolean =>
+  failure.scenario.mishap?.stage === 'Issuing' && told(failure, 'mishap: rollover');
 
-const told = ({ story }: Finding, text: string): boolean => story.some((line) => line.includes(text));
-
-const losesLogAtSwitch = ({ scenario: { mishap } }: Finding): boolean =>
-  mishap?.what === 'rollover' && mishap.stage === 'Issuing';
-
-const secondsOf = (line: string): number => Date.parse(`1970-01-01T${line.slice(0, 8)}Z`) / 1_000;
+/** Whether a drain evicted a pod of this application before the owner aborted. */
+const wasEvictedBeforeAbort = (failure: Finding, name: string): boolean =>
+  timesOf(failure, ` ${name}-.* stops: eviction`)[0] <= timesOf(failure, '[$] ichor operation abort')[0];
 
 /** Whether the client in the message polls in a container where only some pollers reread a file. */
-function isBesidePollerThatWorks({ apps, message }: Finding): boolean {
-  const [, container] = /^container (\d) of \w+ \(poll/.exec(message) ?? [];
-  const pollers = apps[0].containers[container]?.filter(({ calls }) => calls === 'poll') ?? [];
+function isBesidePollerThatWorks(failure: Finding): boolean {
+  const pollers = containerOf(failure).filter(({ calls }) => calls === 'poll' && failure.message.includes('(poll'));
   return ['token', 'ca'].some((file) => new Set(pollers.map((each) => each[file] === 'never')).size > 1);
 }
 
@@ -38,7 +29,10 @@ const PINS: Readonly<Record<string, Pin>> = {
       containers: [[POLL, { ...POLL, every: 2_400, token: 'never' }]],
     }),
     rules: ['W2 working means connected', 'W2 a spared workload keeps the API'],
-    when: ({ message }) => /\((poll 2400|demand \d+) s; rereads its token never/.test(message),
+    when: (failure) =>
+      failure.scenario.flags.includes('service-account') &&
+      failure.message.includes('(poll 2400 s; rereads its token never') &&
+      containerOf(failure).some(({ token }) => token !== 'never'),
   },
   'one of two pollers under one user agent is cut off': {
     scenario: aScenario('1+0', CA, { containers: [[POLL, { ...POLL, every: 30, ca: 'never' }]] }),
@@ -53,7 +47,10 @@ const PINS: Readonly<Record<string, Pin>> = {
       { mishap: { what: 'rollover', stage: 'Issuing', seconds: 15 } },
     ),
     rules: ['W2 working means connected'],
-    when: (failure) => losesLogAtSwitch(failure) && failure.message.includes('(poll'),
+    when: (failure) =>
+      losesLogAtSwitch(failure) &&
+      /\(poll .* its CA never\)/.test(failure.message) &&
+      containerOf(failure).some(({ calls, ca }) => calls === 'watch' && ca !== 'never'),
   },
   'a poller began long after the first call of its user agent': {
     scenario: aScenario('1+0', KEY, {
@@ -71,25 +68,24 @@ const PINS: Readonly<Record<string, Pin>> = {
   'a steady client stops by itself at the switch': {
     scenario: aScenario('1+0', CA, { containers: [[{ ...POLL, endsAt: 415 }]] }),
     rules: ['W3 a healthy workload raises no alarm'],
-    when: ({ apps: [{ name }], message, story }) => {
-      const timesOf = (pattern: RegExp) => story.filter((line) => pattern.test(line)).map(secondsOf);
-      const applies = timesOf(/ichor, (Issuing|Dropping): act: .*(applying|keys on|to apply was lost)/);
-      const ends = timesOf(new RegExp(` ${name}-\\S+ the .* is done$`));
+    when(failure) {
+      const { apps, message } = failure;
+      const applies = timesOf(failure, 'ichor, (Issuing|Dropping): act: .*(applying|keys on|to apply was lost)');
+      const ends = timesOf(failure, ` ${apps[0].name}-\\S+ the .* is done$`);
       return message.includes(' is CutOff') && ends.some((end) => applies.some((at) => Math.abs(at - end) <= 120));
     },
   },
   'an old crash loop looks ready in a new pod': {
-    scenario: scenarioOf(3042),
+    scenario: plainScenarioOf(3042),
     rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
-    when: ({ apps, story }) =>
-      apps.some(({ name, past }) =>
-        story.some(
-          (line) => past === 'crash-loop' && RegExp(` ${name}-.* stops: (reboot|.*its first crash)`).test(line),
-        ),
+    when: (failure) =>
+      /come back| is Down/.test(failure.message) &&
+      failure.apps.some(
+        ({ name, past }) => past === 'crash-loop' && told(failure, ` ${name}-.*before its first crash`),
       ),
   },
   'two old crash loops look ready in new pods': {
-    scenario: scenarioOf(3116),
+    scenario: plainScenarioOf(3116),
     rules: ['W4 a remedy touches only the workload at fault'],
     when: ({ apps, message }) =>
       message.includes('CrashLoopBackOff') && apps.every(({ past }) => past === 'crash-loop'),
@@ -104,7 +100,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     rules: ['W2 working means ready', 'W3 a workload that is down raises an alarm'],
     when: (failure) =>
       failure.scenario.mishap?.what === 'no-return' &&
-      told(failure, '$ ichor operation abort') &&
+      told(failure, '[$] ichor operation abort') &&
       failure.message.includes('it has called the API'),
   },
   'an operator never lifts the budget of its only pod': {
@@ -152,11 +148,9 @@ const PINS: Readonly<Record<string, Pin>> = {
       { seed: 270010034, mishap: { what: 'abort', stage: 'Accepting', seconds: 14 } },
     ),
     rules: ['W4 a healthy workload blocks nothing'],
-    when: ({ apps, story, message }) => {
-      const beforeAbort = story.slice(0, story.findIndex((line) => line.includes('$ ichor operation abort')) + 1);
-      const wasEvicted = ({ name }) => beforeAbort.some((line) => RegExp(` ${name}-.* stops: eviction`).test(line));
-      return message.includes('would take the majority') && apps.some(wasEvicted);
-    },
+    when: (failure) =>
+      failure.message.includes('would take the majority') &&
+      failure.apps.some(({ name }) => wasEvictedBeforeAbort(failure, name)),
   },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
@@ -166,7 +160,11 @@ const PINS: Readonly<Record<string, Pin>> = {
       { mishap: { what: 'no-return', stage: 'Pending', seconds: 0 }, onBlock: 'start-again' },
     ),
     rules: ['W3 a workload that is down raises an alarm'],
-    when: (failure) => told(failure, 'ichor operation abort') && failure.message.endsWith('is not listed'),
+    when: (failure) =>
+      failure.message.endsWith('is not listed') &&
+      wasEvictedBeforeAbort(failure, failure.apps[0].name) &&
+      timesOf(failure, 'mishap: (no-return|crash|replica-fails)')[0] <=
+        timesOf(failure, '[$] ichor operation abort')[0],
   },
   'a rollout that missed its deadline is moving again': {
     scenario: aScenario(
@@ -176,9 +174,12 @@ const PINS: Readonly<Record<string, Pin>> = {
       { mishap: { what: 'no-return', stage: 'Pending', seconds: 0 } },
     ),
     rules: ['W4 a healthy workload blocks nothing'],
-    when: ({ apps, story, message }) =>
-      /rollout|restart/i.test(message) &&
-      apps.some(({ name }) => story.some((line) => line.endsWith(`the owner fixes ${name}`))),
+    when: (failure) =>
+      failure.apps.some(
+        ({ name }) =>
+          failure.message.includes(`/${name} (its rollout has not finished after 20 minutes`) &&
+          timesOf(failure, `blocked: .*/${name} `)[0] <= timesOf(failure, `the owner fixes ${name}$`)[0],
+      ),
   },
   'a Recreate Deployment recovers after the plan': {
     scenario: aScenario('1+0', '--only kubernetes,service-account --restart-policy needed', {
@@ -227,7 +228,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       onBlock: 'skip',
     },
     rules: ['W3 a lost API raises an alarm'],
-    when: losesLogAtSwitch,
+    when: (failure) => losesLogAtSwitch(failure) && / is Unknown: .*an audit log is incomplete/.test(failure.message),
   },
 };
 

@@ -3,9 +3,10 @@ import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
 import { type Block, type Check, type Fail, names, rowOf, type Scene, type Status } from './checks/check.ts';
 import { awaitStart, heal, pass, replacePods, rolloutRestart } from './hands.ts';
 import type { Scenario } from './scenario.ts';
-import type { Result, Terminal } from './terminal.ts';
+import { type Result, type Terminal, TIMEOUT_SECONDS } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
-import { type App, isSick, type Site, usesStaleToken } from './world/model.ts';
+import { type App, isSick, type Site, servingCount, usesStaleToken } from './world/model.ts';
+import { restorePower } from './world/nodes.ts';
 
 /** A run in progress. */
 export interface Session {
@@ -15,11 +16,14 @@ export interface Session {
   readonly terminal: Terminal;
   readonly checks: readonly Check[];
   readonly fail: Fail;
-  /** Whether the owner has decided to abort, and to start again. */
-  wantsAbort: boolean;
+  /** Why the owner has pressed Ctrl-C, if not for a block. After an abort, the owner starts again. */
+  intent?: 'abort' | 'rerun' | 'give-up';
+  /** Removes the owner's cordon, while there is one. */
+  uncordon?: () => void;
 }
 
-const MOST_COMMANDS = 10;
+const MOST_COMMANDS = 16;
+const RERUN_SECONDS = 120;
 const FOLLOW = '--yes --follow --log decisions.jsonl';
 
 const lastWords = ({ code, stderr }: Result): string => `exit code ${code}: ${stderr.trim().slice(-400)}`;
@@ -27,38 +31,64 @@ const lastWords = ({ code, stderr }: Result): string => `exit code ${code}: ${st
 /** Rotates, and deals with each block as Ichor advises. Returns whether the rotation ended. */
 export async function rotate(session: Session): Promise<boolean> {
   const { scenario, site, scene, terminal, fail } = session;
-  let mayStartAgain = scenario.onBlock === 'start-again';
+  const habits: Session['intent'][] =
+    { 'start-again': ['abort'], rerun: ['rerun', 'rerun', 'rerun'] }[scenario.onBlock] ?? [];
+  const timeout = scenario.mishap?.what === 'timeout' ? ` --timeout ${TIMEOUT_SECONDS}s` : '';
   scene.typed.push(...scenario.flags.split(' '));
   for (let count = 0; count < MOST_COMMANDS; count += 1) {
-    const result = await terminal.run(`cluster rotate ${scenario.flags} ${FOLLOW}`);
+    const result = await terminal.run(`cluster rotate ${scenario.flags} ${FOLLOW}${timeout}`);
     if (result.code === 0) return true;
-    if (result.code === undefined) continue;
-    if (result.code !== EXIT_CODES.detached.code) {
+    if (result.code === EXIT_CODES.timeout.code) await pass(site, RERUN_SECONDS);
+    else if (result.code === EXIT_CODES.detached.code) {
+      if (!(await react(session, habits.shift()))) return false;
+    } else if (result.code !== undefined && !(await repairNode(session, result.stdout + result.stderr))) {
       fail('W4 the rotation runs', lastWords(result));
       return false;
     }
-    const status = await readOperation(session);
-    if ((session.wantsAbort || mayStartAgain) && status.stage === 'Accepting') await abort(session);
-    else if (!session.wantsAbort && !(await unblock(session, status))) return false;
-    session.wantsAbort = false;
-    mayStartAgain = false;
-    await pass(site, 5);
   }
   fail('W4 the remedies lead to the end', `the rotation has not ended after ${MOST_COMMANDS} commands`);
   return false;
 }
 
-/** Reads the operation after Ctrl-C. Unless the owner pressed it to abort, the checks see a block. */
-async function readOperation({ terminal, checks, wantsAbort }: Session): Promise<OperationStatus> {
+/** What the owner does after Ctrl-C. Returns whether to run the rotation again. */
+async function react(session: Session, habit: Session['intent']): Promise<boolean> {
+  const { site, intent } = session;
+  if (intent === 'give-up') return false;
+  const status = await readOperation(session);
+  const step = intent ?? (status.reason === 'PausedByUser' && habit === 'rerun' ? undefined : habit);
+  session.intent = undefined;
+  if (step === 'rerun') await pass(site, RERUN_SECONDS);
+  else if (step === 'abort' && status.stage === 'Accepting') await abort(session);
+  else if (intent === undefined && !(await unblock(session, status))) return false;
+  await pass(site, 5);
+  return true;
+}
+
+/** Turns a node on, or removes the owner's cordon, if Ichor's text names it. Returns whether it did. */
+async function repairNode(session: Session, text: string): Promise<boolean> {
+  const { site, scenario, uncordon } = session;
+  const off = [...site.powerless].find((name) => text.includes(name));
+  if (off !== undefined) restorePower(site, off);
+  else if (uncordon && text.includes(scenario.cordoned) && text.includes('cordoned')) {
+    site.tell(`the owner uncordons ${scenario.cordoned}`);
+    uncordon();
+    session.uncordon = undefined;
+  } else return false;
+  await pass(site, 30);
+  for (const app of site.apps.filter((each) => servingCount(each) < each.replicas)) await awaitStart(site, app);
+  return true;
+}
+
+/** Reads the operation after Ctrl-C. If the owner pressed it for a block, the checks see that. */
+async function readOperation({ terminal, checks, intent }: Session): Promise<OperationStatus> {
   const { status } = JSON.parse((await terminal.run('operation get -o json')).stdout);
-  if (!wantsAbort) for (const check of checks) check.blocked?.(status);
+  if (intent === undefined && status.reason !== 'PausedByUser') for (const check of checks) check.blocked?.(status);
   return status;
 }
 
 /** Rolls the rotation back. A rollback that reboots nodes can be blocked too. */
 async function abort(session: Session): Promise<void> {
   const { terminal, scene, scenario, fail } = session;
-  session.wantsAbort = false;
   for (let count = 0; count < MOST_COMMANDS; count += 1) {
     const result = await terminal.run('operation abort --yes');
     if (result.code === 0) break;
@@ -81,8 +111,11 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
     await pass(site, 300);
     return true;
   }
+  if (await repairNode(session, message)) return true;
   const named = site.apps.filter((app) => names(message, app));
-  const fixable = named.filter((app) => app.pods.some(isSick) || app.budget || app.spec.strategy === 'OnDelete');
+  const fixable = named.filter(
+    (app) => app.pods.some(isSick) || app.budget || app.webhook || app.spec.strategy === 'OnDelete',
+  );
   const skip = remedies.find(({ args }) => args?.includes('--skip-workload'));
   const remedy = (scenario.onBlock === 'skip' || fixable.length === 0 ? skip : undefined) ?? remedies[0];
   if (remedy?.action === 'run') {
@@ -91,16 +124,19 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
     if (result.code !== 0) fail('W4 a remedy is accepted', lastWords(result));
     return result.code === 0;
   }
-  for (const app of fixable) {
-    if (app.pods.some(isSick)) heal(site, app);
-    else if (app.spec.strategy === 'OnDelete' && message.includes('OnDelete')) await replacePods(site, app);
-    else {
-      site.tell(`the owner removes the budget of ${app.spec.name}`);
-      app.budget = undefined;
-    }
-    await awaitStart(site, app);
-  }
+  for (const app of fixable) await repairApp(site, app, message);
   return fixable.length > 0;
+}
+
+async function repairApp(site: Site, app: App, message: string): Promise<void> {
+  if (app.pods.some(isSick)) heal(site, app);
+  else if (app.spec.strategy === 'OnDelete' && message.includes('OnDelete')) await replacePods(site, app);
+  else {
+    const guard = app.webhook && message.includes('webhook') ? 'webhook' : 'budget';
+    site.tell(`the owner removes the ${guard} of ${app.spec.name}`);
+    app[guard] = undefined;
+  }
+  await awaitStart(site, app);
 }
 
 async function look({ site, terminal, checks }: Session, afterSeconds = 0): Promise<Status> {

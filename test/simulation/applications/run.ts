@@ -1,13 +1,16 @@
 import { aFolder } from '../../builders/cli.ts';
 import { createCluster } from '../journeys/cluster.ts';
+import { cordonByOthers } from '../ports/foreign-cordon.ts';
 import { alarmsAreTrue } from './checks/alarms.ts';
 import { type Fail, type Failure, names, type Scene } from './checks/check.ts';
+import { attemptsAreCounted, cordonsEnd } from './checks/cordons.ts';
 import { outagesAreShort } from './checks/downtime.ts';
 import { noAvoidableOutage } from './checks/outages.ts';
 import { waitsEnd } from './checks/waits.ts';
 import { workingIsTrue } from './checks/working.ts';
+import { interrupt, planMishap } from './mishaps.ts';
 import { lookAfter, rotate, type Session } from './owner.ts';
-import type { Mishap, Scenario } from './scenario.ts';
+import type { Scenario } from './scenario.ts';
 import { createTerminal } from './terminal.ts';
 import type { AppSpec, Site } from './world/model.ts';
 import { createSite } from './world/site.ts';
@@ -28,10 +31,17 @@ export interface Outcome {
   readonly story: readonly string[];
 }
 
-/** How much of the audit log survives a rollover. */
-const KEPT_MS = 20_000;
+const CHECKS = [
+  noAvoidableOutage,
+  workingIsTrue,
+  alarmsAreTrue,
+  waitsEnd,
+  outagesAreShort,
+  attemptsAreCounted,
+  cordonsEnd,
+];
 
-/** Rotates a cluster under its applications, and checks the promises W1 to W5. */
+/** Rotates a cluster under its applications, and checks the promises W1 to W7. */
 export async function run(scenario: Scenario): Promise<Outcome> {
   using folder = aFolder();
   const { seed, controlPlanes, workers } = scenario;
@@ -47,23 +57,20 @@ export async function run(scenario: Scenario): Promise<Outcome> {
     const apps = site.apps.filter((app) => names(message, app)).map(({ spec }) => spec);
     const key = [rule, ...apps.map(({ name }) => name)].join();
     if (!failures.has(key)) failures.set(key, { rule, message, scenario, apps, story: [...story] });
+    // A drain that repeats without end has nothing more to show.
+    if (rule.startsWith('W6')) interrupt(session, 'give-up');
   };
 
   const { scene, checks } = watch(site, fail);
 
-  let { mishap } = scenario;
-  let cancel: (() => void) | undefined;
-  const terminal = await createTerminal(site, folder.path, (stage, output) => {
+  const uncordon = scenario.cordoned && cordonByOthers(world, world.find(scenario.cordoned));
+  const terminal = await createTerminal(site, folder.path, checks, (stage, output) => {
     if (scene.plan === '') site.tell(`the plan:\n${output.trimEnd().replaceAll(folder.path, '.')}`);
     scene.plan ||= output;
-    // What befalls an application after the rotation is not Ichor's concern.
-    if (stage === 'Finalizing') cancel?.();
-    if (mishap?.stage !== stage) return;
-    const { what, seconds } = mishap;
-    cancel = world.clock.schedule(seconds * 1_000, () => befall(session, what));
-    mishap = undefined;
+    onStage(stage);
   });
-  const session: Session = { scenario, site, scene, terminal, checks, fail, wantsAbort: false };
+  const session: Session = { scenario, site, scene, terminal, checks, fail, uncordon };
+  const onStage = planMishap(session);
   if (await rotate(session)) {
     site.onStop = undefined;
     await lookAfter(session);
@@ -73,29 +80,14 @@ export async function run(scenario: Scenario): Promise<Outcome> {
 
 /** Shows the site to the checks from now on. */
 export function watch(site: Site, fail: Fail): Pick<Session, 'scene' | 'checks'> {
-  const scene: Scene = { world: site.world, apps: site.apps, log: site.log, typed: [], plan: '' };
-  const checks = [noAvoidableOutage, workingIsTrue, alarmsAreTrue, waitsEnd, outagesAreShort].map((create) =>
-    create(scene, fail),
-  );
+  const { world, apps, log, powerless } = site;
+  const scene: Scene = { world, apps, log, powerless, typed: [], plan: '', attempts: new Map() };
+  const checks = CHECKS.map((create) => create(scene, fail));
   site.onTick = () => {
     for (const check of checks) check.tick?.();
   };
   site.onStop = (pod, cause) => {
-    if (cause !== 'owner') for (const check of checks) check.stopping?.(pod, cause);
+    if (cause !== 'owner' && cause !== 'power loss') for (const check of checks) check.stopping?.(pod, cause);
   };
   return { scene, checks };
-}
-
-function befall(session: Session, what: Mishap['what']): void {
-  const { site, terminal } = session;
-  const [app] = site.apps;
-  site.tell(`mishap: ${what}`);
-  if (what === 'kill') terminal.kill();
-  if (what === 'rollover') site.log.since = site.world.clock.now() - KEPT_MS;
-  if (what === 'no-return' || what === 'crash') app.breaks = () => true;
-  if (what === 'crash') for (const pod of app.pods) pod.isBroken = true;
-  if (what === 'abort') {
-    session.wantsAbort = true;
-    terminal.interrupt();
-  }
 }

@@ -1,17 +1,8 @@
 import { createRandom, type Random } from '../../../internal/simulator/index.ts';
+import type { Mishap } from './mishaps.ts';
+import { withObstacles } from './obstacles.ts';
+import { weighted } from './weighted.ts';
 import { type AppSpec, type ClientSpec, isOrdered, isStateful } from './world/model.ts';
-
-export interface Mishap {
-  /**
-   * - `no-return`: from now on, the first application's new pods never become ready.
-   * - `crash`: the same, and its running pods become unready too.
-   * - `failed-repair`: the pods that the owner replaces after an alarm never become ready.
-   */
-  readonly what: 'kill' | 'abort' | 'no-return' | 'crash' | 'rollover' | 'failed-repair';
-  /** It happens this long after the stage has begun. */
-  readonly stage: string;
-  readonly seconds: number;
-}
 
 /** All inputs of one run. */
 export interface Scenario {
@@ -21,9 +12,11 @@ export interface Scenario {
   /** The flags of `ichor cluster rotate`. */
   readonly flags: string;
   readonly apps: readonly AppSpec[];
+  /** A node that the owner has cordoned before the rotation. */
+  readonly cordoned?: string;
   readonly mishap?: Mishap;
-  /** What the owner does about a block, in place of its first remedy. */
-  readonly onBlock?: 'skip' | 'start-again';
+  /** What the owner does about a block, in place of its first remedy. `rerun` first repeats the command, as cron would. */
+  readonly onBlock?: 'skip' | 'start-again' | 'rerun';
   /** What the owner does about an alarm, in place of its step. */
   readonly onAlarm?: 'dismiss' | 'delete';
 }
@@ -33,13 +26,10 @@ const CROWD = 'acacia aspen beech cherry hazel larch linden poplar rowan spruce 
 
 const START_SECONDS = [3, 3, 10, 10, 10, 25, 25, 60, 120, 180];
 
-/** Picks a key in proportion to its weight. `none` stands for undefined. */
-function weighted<K extends string>(random: Random, weights: Record<K, number>): Exclude<K, 'none'> | undefined {
-  const key = random.pick(Object.entries<number>(weights).flatMap(([each, weight]) => Array(weight).fill(each)));
-  return key === 'none' ? undefined : key;
-}
+export const scenarioOf = (seed: number): Scenario => withObstacles(plainScenarioOf(seed));
 
-export function scenarioOf(seed: number): Scenario {
+/** A seed's scenario, without the obstacles to its drains. */
+export function plainScenarioOf(seed: number): Scenario {
   const random = createRandom(seed, 'applications');
   const targets = weighted(random, {
     kubernetes: 5,

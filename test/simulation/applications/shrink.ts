@@ -1,7 +1,18 @@
 import { type Finding, run } from './run.ts';
 import type { Scenario } from './scenario.ts';
 
-const TRAITS = ['budget', 'past', 'placement', 'readiness', 'strategy', 'onControlPlanes', 'needs'] as const;
+const TRAITS = [
+  'budget',
+  'past',
+  'placement',
+  'readiness',
+  'strategy',
+  'onControlPlanes',
+  'needs',
+  'stop',
+  'graceSeconds',
+  'webhook',
+] as const;
 
 function* simpler(scenario: Scenario): Generator<Scenario> {
   const { apps } = scenario;
@@ -9,7 +20,8 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
   for (const [index, { name }] of apps.entries())
     if (apps.length > 1 && !apps.some(({ needs }) => needs === name))
       yield { ...scenario, apps: apps.toSpliced(index, 1) };
-  for (const key of ['mishap', 'onBlock', 'onAlarm']) if (scenario[key]) yield { ...scenario, [key]: undefined };
+  for (const key of ['mishap', 'cordoned', 'onBlock', 'onAlarm'])
+    if (scenario[key]) yield { ...scenario, [key]: undefined };
   for (const [index, app] of apps.entries()) {
     const changes = [
       // A workload whose standbys are unready needs its strategy.

@@ -2,6 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from '../../../internal/cli/run-cli.ts';
 import type { Connections } from '../../../internal/engine/index.ts';
+import { sleepOn } from '../../../internal/simulator/index.ts';
 import { createSilentLogger } from '../../../internal/telemetry/index.ts';
 import { aCliEnvironment } from '../../builders/cli.ts';
 import { aTalosconfig } from '../../builders/talosconfig.ts';
@@ -10,8 +11,10 @@ import { createTime } from '../journeys/time.ts';
 import { createFaultPlan, createProcess, type Fault, type SimProcess } from '../ports/faults.ts';
 import { createSimConnections } from '../ports/index.ts';
 import { createSimKube } from '../ports/kube-client.ts';
+import type { Check } from './checks/check.ts';
 import { createApi } from './world/api.ts';
 import type { Site } from './world/model.ts';
+import { hasIchorsCordon } from './world/nodes.ts';
 
 export interface Result {
   /** Undefined if the process was killed. */
@@ -22,12 +25,20 @@ export interface Result {
 
 export type Terminal = Awaited<ReturnType<typeof createTerminal>>;
 
-/** The owner presses Ctrl-C once a command has been blocked for this long, or has shown nothing new. */
-const PATIENCE_MS = { blocked: 30_000, silent: 4_500_000 };
+/** The owner presses Ctrl-C once a command has been blocked or paused for this long, or has shown nothing new. */
+const PATIENCE_MS = { blocked: 30_000, paused: 120_000, silent: 4_500_000 };
 const LONGEST_RUN_MS = 4 * 3_600_000;
 
+/** A `--timeout` that passes only when a mishap says so, which lets it strike in a chosen step. */
+export const TIMEOUT_SECONDS = 86_399;
+
 /** Runs the real CLI in a cluster directory. `onStage` follows the command's `--log`, with its output so far. */
-export async function createTerminal(site: Site, directory: string, onStage: (stage: string, output: string) => void) {
+export async function createTerminal(
+  site: Site,
+  directory: string,
+  checks: readonly Check[],
+  onStage: (stage: string, output: string) => void,
+) {
   const { world } = site;
   const { clock } = world;
   const planned: Fault[] = [];
@@ -38,6 +49,8 @@ export async function createTerminal(site: Site, directory: string, onStage: (st
   writeFileSync(join(directory, 'secrets.yaml'), await world.mint.bundle().write(), { mode: 0o600 });
   writeFileSync(join(directory, 'talosconfig'), talosconfig, { mode: 0o600 });
   let interrupt = new AbortController();
+  let expireTimeout: (() => void) | undefined;
+  const beside: string[] = [];
 
   function connect(process: SimProcess): Connections {
     const connections = createSimConnections(world, process, faults);
@@ -56,13 +69,25 @@ export async function createTerminal(site: Site, directory: string, onStage: (st
     };
   }
 
-  async function run(line: string): Promise<Result> {
+  function announce(line: string): void {
     site.tell(`$ ichor ${line}`);
+    for (const check of checks) check.command?.(line);
+  }
+
+  async function runBeside(line: string): Promise<void> {
+    announce(line);
+    const { environment, printed } = aCliEnvironment({ directory, connections: connect(createProcess('beside')) });
+    const code = await runCli(line.split(' '), { ...environment, clock, openStore: openQuickStore });
+    if (code !== 0) throw new Error(`${line} failed: ${printed.stderr}`);
+  }
+
+  async function run(line: string): Promise<Result> {
+    announce(line);
     interrupt = new AbortController();
     const [process, time, beganAt] = [createProcess('ichor'), createTime(clock), clock.now()];
     let [changedAt, blockedAt, last, shown] = [beganAt, Infinity, '', 0];
 
-    function info(kind: string, { stage, message = '' }: Record<string, string> = {}): void {
+    function info(kind: string, { stage, reason, message = '' }: Record<string, string> = {}): void {
       if (stage === undefined) return;
       onStage(stage, printed.stderr + printed.stdout);
       // A countdown is no news.
@@ -71,6 +96,8 @@ export async function createTerminal(site: Site, directory: string, onStage: (st
         site.tell(`ichor, ${stage}: ${kind}: ${message}`);
         [changedAt, blockedAt, last] = [clock.now(), Infinity, gist];
       }
+      for (const check of checks) check.reported?.(kind, message);
+      if (reason === 'PausedByUser' && clock.now() - changedAt >= PATIENCE_MS.paused) interrupt.abort();
       if (kind !== 'blocked') return;
       blockedAt = Math.min(blockedAt, clock.now());
       if (clock.now() - blockedAt >= PATIENCE_MS.blocked) interrupt.abort();
@@ -84,9 +111,16 @@ export async function createTerminal(site: Site, directory: string, onStage: (st
     });
     const user = time.forUser();
     // Polls grow rarer while nothing changes, because they take most of a run's processor time.
-    const sleep: typeof user.sleep = (ms, signal) => {
+    const sleep: typeof user.sleep = async (ms, signal) => {
+      if (ms === TIMEOUT_SECONDS * 1_000)
+        return sleepOn(signal, (wake) => {
+          expireTimeout = wake;
+          return () => undefined;
+        });
+      const isDraining = world.planes().some(hasIchorsCordon);
       const idleMs = clock.now() - changedAt;
-      return user.sleep(Math.max(ms, Math.min(idleMs * 2, 15_000), idleMs / 4), signal);
+      await user.sleep(Math.max(ms, Math.min(idleMs * 2, 15_000), isDraining ? 0 : idleMs / 4), signal);
+      for (const each of beside.splice(0)) await runBeside(each);
     };
     const own = { clock: { ...user, sleep }, openStore: openQuickStore };
     const running = runCli(line.split(' '), { ...environment, ...own });
@@ -97,6 +131,7 @@ export async function createTerminal(site: Site, directory: string, onStage: (st
     });
     // The lock names the process of the search, which is still alive.
     if (process.isDead) rmSync(join(directory, 'lock'), { recursive: true });
+    else if (/^(cluster rotate|operation abort)/.test(line)) for (const check of checks) check.exited?.(code);
     planned.length = 0;
     return { code, ...printed };
   }
@@ -104,6 +139,9 @@ export async function createTerminal(site: Site, directory: string, onStage: (st
   return {
     run,
     interrupt: (): void => interrupt.abort(),
+    expireTimeout: (): void => expireTimeout?.(),
+    /** Runs a command in a second terminal, before the running one next reads the cluster. */
+    runBeside: (line: string): void => void beside.push(line),
     /** Kills the running command just after its next change to the cluster. */
     kill: (): void => void planned.push({ at: faults.calls.length, outcome: 'crash-after' }),
   };

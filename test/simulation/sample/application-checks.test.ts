@@ -6,6 +6,7 @@ import { watch } from '../applications/run.ts';
 import { createApi } from '../applications/world/api.ts';
 import { deletePod } from '../applications/world/kubelet.ts';
 import type { AppSpec } from '../applications/world/model.ts';
+import { cutPower } from '../applications/world/nodes.ts';
 import { podObject } from '../applications/world/objects.ts';
 import { createSite } from '../applications/world/site.ts';
 import { createCluster } from '../journeys/cluster.ts';
@@ -32,6 +33,9 @@ async function running(...specs: Partial<AppSpec>[]) {
     evict({ name }, query = {}): number {
       const path = `/api/v1/namespaces/apps/pods/${name}/eviction`;
       return createApi(site)(world, plane, { method: 'POST', path, query, body: {} }).status;
+    },
+    tell(hook: 'command' | 'reported' | 'exited', ...args: unknown[]): void {
+      for (const check of checks) check[hook]?.(...args);
     },
     say(outcome: string, isFailing: boolean): void {
       const rows = [{ owner: 'apps/StatefulSet/alder', outcome, isFailing }];
@@ -74,6 +78,36 @@ describe('the world of applications', () => {
     expect(app.finished).toEqual([old]);
     expect(podObject(old).status.phase).toMatch(/^(Succeeded|Failed)$/);
     expect(app.pods.map(({ uid, isReady }) => [uid === old.uid, isReady])).toEqual([[false, true]]);
+  });
+
+  it.each([
+    [360, 360],
+    [900, 600],
+  ])('keeps a pod that needs %i s to stop for %i s of its ten minutes of grace', async (stop, seconds) => {
+    const { site, app, evict, pass } = await running({ stop, graceSeconds: 600 });
+    const [pod] = app.pods;
+    evict(pod);
+    const { deletionTimestamp, deletionGracePeriodSeconds } = podObject(pod).metadata;
+    expect([Date.parse(deletionTimestamp) - site.world.clock.now(), deletionGracePeriodSeconds]).toEqual([
+      600_000, 600,
+    ]);
+
+    await pass(seconds - 2);
+    expect(app.pods).toContain(pod);
+    await pass(4);
+    expect(app.pods).not.toContain(pod);
+  });
+
+  it('keeps a pod that hangs until its node reboots', async () => {
+    const { site, app, plane, evict, pass } = await running({ ...PINNED, stop: 'hangs' });
+    const [pod] = app.pods;
+    evict(pod);
+    await pass(600);
+    expect(app.pods).toContain(pod);
+
+    beginReboot(site.world, plane);
+    await pass(30);
+    expect(app.pods).not.toContain(pod);
   });
 
   it('shows how long an old pod needed to start', async () => {
@@ -198,5 +232,51 @@ describe('the checks of applications', () => {
     await pass(80);
 
     expect(broken().filter((rule) => rule.includes('moves'))).toEqual(rules);
+  });
+});
+
+describe('the checks of cordons', () => {
+  it.each([
+    ['cluster rotate', ['W6 attempts are counted']],
+    ['operation resume', []],
+  ])('judge a third cordon after %s', async (line, rules) => {
+    const { cordon, pass, tell, broken } = await running();
+    for (const isCordoned of [true, false, true, false]) {
+      cordon(isCordoned);
+      await pass(2);
+    }
+    expect(broken()).toEqual([]);
+
+    tell('command', line);
+    cordon();
+    await pass(2);
+    expect(broken()).toEqual(rules);
+  });
+
+  it.each([
+    [true, ['W7 a pause leaves no cordon', 'W7 a block leaves no cordon', 'W7 an exit leaves no cordon']],
+    [false, []],
+  ])('fail a cordon that Ichor leaves behind only if the node is up: %s', async (isUp, rules) => {
+    const { site, plane, cordon, pass, tell, broken } = await running();
+    cordon();
+    if (!isUp) cutPower(site, plane, 600);
+    tell('command', 'operation pause');
+    await pass(70);
+    tell('reported', 'blocked', 'w1 is unreachable');
+    tell('exited', 13);
+
+    expect(broken()).toEqual(rules);
+  });
+
+  it('fail a reboot within a grace period, and a cordon that outlasts the reboot', async () => {
+    const { site, app, plane, cordon, evict, pass, broken } = await running({ ...PINNED, stop: 25 });
+    cordon();
+    evict(app.pods[0]);
+    await pass(2);
+    beginReboot(site.world, plane);
+    await pass(120);
+
+    expect(broken()).toContain('W1 an evicted pod gets its grace period');
+    expect(broken()).toContain('W7 a rebooted node is released');
   });
 });

@@ -11,7 +11,10 @@ const LONGEST_WATCH_MS = 600_000;
 /** A poller is steady after this many calls over this time. It may be missed for as many calls. */
 const STEADY = { calls: 10, ms: 300_000 };
 
-/** W3: a healthy workload raises no alarm. One that Ichor harmed raises one, and keeps it until it works. */
+/**
+ * W3: a healthy workload raises no alarm, and does not stay unknown if all its containers call steadily. One that Ichor
+ * stopped or cut off raises an alarm, and keeps it until it works, is gone or is dismissed.
+ */
 export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
   const before = new Map(apps.map((app) => [app, servingCount(app)]));
   const [troubledAt, readyAt] = [new Map<App, number>(), new Map<App, number>()];

@@ -12,14 +12,19 @@ import {
   type StopCause,
   servingCount,
 } from '../world/model.ts';
+import { isWithdrawn } from '../world/nodes.ts';
 
 /** What the checks see: the world, what the owner typed, and what Ichor printed. */
-export interface Scene extends Pick<Site, 'world' | 'apps' | 'log'> {
+export interface Scene extends Pick<Site, 'world' | 'apps' | 'log' | 'powerless'> {
   /** The arguments of the rotation's commands so far. */
   readonly typed: string[];
   /** What the rotation printed before it began. */
   plan: string;
+  /** How often Ichor has cordoned each node since its last reboot, and since the owner last acted. */
+  readonly attempts: Map<string, number>;
 }
+
+export const MOST_ATTEMPTS = 2;
 
 /** The result of `cluster status --check` after the rotation. */
 export interface Status {
@@ -42,6 +47,13 @@ export interface Check {
   tick?(): void;
   /** Called just before a pod stops while Ichor is at work. */
   stopping?(pod: Pod, cause: StopCause): void;
+  /** Called as the owner runs a command. */
+  command?(line: string): void;
+  /** Called whenever a running command logs that it acts, waits or is blocked. */
+  reported?(kind: string, message: string): void;
+  /** Called when a rotation or an abort exits without being killed. */
+  exited?(code: number): void;
+  /** Called when the owner reads about a block. */
   blocked?(block: Block): void;
   status?(status: Status): void;
 }
@@ -78,9 +90,12 @@ export function holdsMajority(app: App, pods: number): boolean {
 }
 
 /** How many of an application's pods could run without this node. */
-export function roomWithout({ world }: Scene, { spec, replicas, disks }: App, node: string | undefined): number {
-  const others = nodesFor(world, spec).filter((name) => name !== node).length;
-  if (spec.placement === 'local') return [...disks.values()].filter((name) => name !== node).length;
-  if (spec.placement === 'apart' || spec.kind === 'DaemonSet') return Math.min(replicas, others);
-  return others > 0 ? replicas : 0;
+export function roomWithout(scene: Scene, { spec, replicas, disks, pods }: App, node: string | undefined): number {
+  const isOpen = (name: string): boolean =>
+    !isWithdrawn(scene, name) || pods.some((pod) => pod.node === name && isServing(pod));
+  const others = nodesFor(scene.world, spec).filter((name) => name !== node && isOpen(name));
+  if (spec.placement === 'local') return [...disks.values()].filter((name) => others.includes(name)).length;
+  if (spec.placement === 'apart' || spec.kind === 'DaemonSet') return Math.min(replicas, others.length);
+  if (others.some((name) => !isWithdrawn(scene, name))) return replicas;
+  return pods.filter((pod) => others.includes(pod.node)).length;
 }

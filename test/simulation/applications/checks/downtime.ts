@@ -1,10 +1,28 @@
-import { type App, isServing, isSick, livePods, nodesThatFit, type Pod, servingCount } from '../world/model.ts';
+import {
+  type App,
+  graceOf,
+  isServing,
+  isSick,
+  livePods,
+  nodesThatFit,
+  type Pod,
+  servingCount,
+} from '../world/model.ts';
+import { isWithdrawn } from '../world/nodes.ts';
 import { type Check, type Fail, isLeakResponse, isSkipped, type Scene } from './check.ts';
 
 /** What an outage may last beyond a pod's start and its node's reboot: the pod's termination, and Ichor's polls. */
 const SLACK_SECONDS = 60;
 
-/** W5: a pod that moves is down for about its start, and one that cannot for about the reboot and its start. */
+/** A drain's default timeout, and how long it waits for a pod beyond its grace period. */
+const TIMEOUT_SECONDS = 300;
+const OVERTIME_SECONDS = 60;
+
+/**
+ * W5: a workload that can move is down for its stop, its start and a minute more, unless it is skipped. A cordon keeps
+ * a pod from a running node for a minute beyond its neighbours' stops, and never during a block. A neighbour whose
+ * grace period exceeds the drain's timeout must have left first. A leak response is exempt.
+ */
 export function outagesAreShort(scene: Scene, fail: Fail): Check {
   const { world, apps } = scene;
   /** The applications that are down although they could run elsewhere, and for how many seconds they have been. */
@@ -13,6 +31,14 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
   const drained = new Map<App, number>();
 
   const isCordoned = (name: string): boolean => world.find(name)?.node?.unschedulable === true;
+
+  const isStoppingSlowly = ({ app, deletedAt }: Pod): boolean =>
+    app.spec.stop !== undefined && world.clock.now() < deletedAt + (graceOf(app) + OVERTIME_SECONDS) * 1_000;
+
+  function awaitsNeighbour(app: App): boolean {
+    const alongside = apps.filter((each) => graceOf(each) <= TIMEOUT_SECONDS || graceOf(app) > TIMEOUT_SECONDS);
+    return alongside.some(({ pods }) => pods.some(isStoppingSlowly));
+  }
 
   /** The pod that an uncordon would start now. */
   function keptOut(app: App): Pod | undefined {
@@ -27,6 +53,7 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
   function followMove(app: App, seconds: number): void {
     const { needed } = app;
     if (servingCount(app) > 0 || livePods(app).some(isSick) || isSkipped(scene, app)) return void moving.delete(app);
+    if (app.pods.some((pod) => isStoppingSlowly(pod) || scene.powerless.has(pod.node))) return;
     // Ichor cannot know what an application needs, so a start may wait for another that moves too.
     moving.set(app, needed && servingCount(needed) === 0 && !drained.has(needed) ? 0 : seconds + 1);
     if (seconds === app.spec.startSeconds + SLACK_SECONDS)
@@ -36,7 +63,7 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
   function followCordon(app: App, seconds: number): void {
     if (!world.planes().some(({ name }) => isCordoned(name))) return void drained.delete(app);
     const pod = keptOut(app);
-    if (pod === undefined) return;
+    if (pod === undefined || awaitsNeighbour(app)) return;
     drained.set(app, seconds + 1);
     if (seconds === SLACK_SECONDS)
       fail(
@@ -49,7 +76,7 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
     stopping(pod, cause) {
       const { app, node } = pod;
       if (!isServing(pod) || isLeakResponse(scene) || !(cause === 'reboot' || isCordoned(node))) return;
-      const canMove = nodesThatFit(world, pod).some((name) => name !== node);
+      const canMove = nodesThatFit(world, pod).some((name) => name !== node && !isWithdrawn(scene, name));
       if (!canMove) drained.set(app, drained.get(app) ?? 0);
       else if (servingCount(app) === 1) moving.set(app, 0);
     },

@@ -1,4 +1,4 @@
-import { type App, isServing, isSick, type Pod, type StopCause } from '../world/model.ts';
+import { type App, graceOf, isServing, isSick, type Pod, type StopCause } from '../world/model.ts';
 import {
   type Check,
   type Fail,
@@ -16,7 +16,9 @@ const OUTAGE = /\b(down|stops?|majority|quorum|outage|unavailable)\b/i;
 
 /**
  * W1: Ichor takes a workload's majority or last ready replica only if it must, and then the plan has said so. It stops
- * no ready pod that its controller would not create again.
+ * no ready pod that its controller would not create again, and no reboot cuts an evicted pod's grace period short. A
+ * majority matters to a StatefulSet or custom resource of three or more. A leak response, `--drain never` and a skip
+ * are exempt.
  */
 export function noAvoidableOutage(scene: Scene, fail: Fail): Check {
   const isExempt = (app: App): boolean =>
@@ -37,7 +39,17 @@ export function noAvoidableOutage(scene: Scene, fail: Fail): Check {
       fail('W1 the plan names an unavoidable outage', message);
   }
 
+  function isCutShort({ app, node, deletedAt, stopsAt }: Pod): boolean {
+    const isStopping = scene.world.clock.now() < Math.min(stopsAt, deletedAt + graceOf(app) * 1_000);
+    return isStopping && scene.world.find(node)?.isRebooting && !scene.powerless.has(node) && !isExempt(app);
+  }
+
   return {
+    tick() {
+      for (const { pods } of scene.apps.filter(({ spec }) => spec.stop !== undefined))
+        for (const { name, node } of pods.filter(isCutShort))
+          fail('W1 an evicted pod gets its grace period', `${node} reboots while ${name} stops`);
+    },
     stopping(pod, cause) {
       if (!isUp(pod) || pod.isBroken || isExempt(pod.app)) return;
       if (wouldNotReturn(pod))

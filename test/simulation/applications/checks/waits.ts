@@ -1,10 +1,12 @@
 import { type App, desiredHealthy, isServing, usesStaleToken } from '../world/model.ts';
+import { hasIchorsCordon, isWithdrawn } from '../world/nodes.ts';
 import {
   type Block,
   type Check,
   type Fail,
   holdsMajority,
   isSkipped,
+  MOST_ATTEMPTS,
   names,
   roomWithout,
   type Scene,
@@ -12,7 +14,11 @@ import {
   wouldNotReturn,
 } from './check.ts';
 
-/** W4: a block names the workload that causes it, the remedies touch no other, and no drain begins that cannot end. */
+/**
+ * W4: a block names its cause. That is a node which is off, has the owner's cordon or has used up its attempts. Or it
+ * is a workload that has become worse, whose restart cannot finish, or whose pods on that node must not stop. An
+ * advised skip names no other workload, and leads on. No drain begins that a budget rules out.
+ */
 export function waitsEnd(scene: Scene, fail: Fail): Check {
   const { world, apps } = scene;
   const soundBefore = new Map(apps.map((app) => [app, soundCount(app)]));
@@ -30,6 +36,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
   /** An old fault stands in the way of a reboot only through the pods that still serve on that node. */
   function barsReboot(app: App, node: string): boolean {
     const pods = servingOn(app, node);
+    if (app.webhook && !app.webhook.movesInSeconds && app.pods.some((pod) => pod.node === node && pod.run)) return true;
     const isDegraded = soundCount(app) < app.replicas;
     return holds(app, node) || pods.some(wouldNotReturn) || (isDegraded && holdsMajority(app, pods.length));
   }
@@ -48,11 +55,23 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
     return (subject.length > 0 ? subject : planes).some((node) => barsReboot(app, node));
   }
 
+  function namesNodeAtFault(message: string): boolean {
+    const named = world.machines().filter(({ name }) => message.includes(name));
+    return named.some(
+      ({ name }) => scene.powerless.has(name) || (isWithdrawn(scene, name) && /cordoned/.test(message)),
+    );
+  }
+
+  /** Attempts that were interrupted leave no workload to blame. */
+  const isOutOfAttempts = (message: string): boolean =>
+    [...scene.attempts].some(([name, count]) => count >= MOST_ATTEMPTS && message.startsWith(`${name}:`));
+
   return {
     tick() {
-      for (const { name, node, isRebooting } of world.planes()) {
+      for (const machine of world.planes()) {
+        const { name, isRebooting } = machine;
         if (isRebooting && hopeless?.node === name) hopeless = undefined;
-        if (!node?.unschedulable) cordoned.delete(name);
+        if (!hasIchorsCordon(machine)) cordoned.delete(name);
         else if (!cordoned.has(name)) {
           cordoned.add(name);
           hopeless = { node: name, held: apps.filter((app) => holds(app, name)) };
@@ -64,6 +83,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
       if (reason === 'OldTokensInUse' && apps.some(usesStaleToken)) return;
       const causes = apps.filter((app) => isCause(app, { reason, message }));
       const named = apps.filter((app) => names(message, app));
+      if (namesNodeAtFault(message) || (named.length === 0 && isOutOfAttempts(message))) return;
       if (!named.some((app) => causes.includes(app))) {
         const isAnySick = named.some((app) => soundCount(app) < app.replicas);
         return fail(`W4 ${isAnySick ? 'a block names its cause' : 'a healthy workload blocks nothing'}`, message);

@@ -21,6 +21,8 @@ import * as objects from './objects.ts';
 const PATH = /^\/(?:api|apis\/([^/]+))\/v1(?:\/namespaces\/([^/]+))?\/([^/]+)(?:\/([^/]+))?(?:\/([^/]+))?$/;
 const RBAC = 'rbac.authorization.k8s.io';
 
+export const WEBHOOK = 'evictions.example.com';
+
 /** The simulator's API server, with the applications' objects added. */
 export function createApi(site: Site): typeof answer {
   const resources = [
@@ -109,12 +111,14 @@ function podResource(site: Site): Resource {
 }
 
 function evict(site: Site, pod: Pod, request: ApiRequest): ApiReply {
+  if (denialOf(pod)) return refuse(site, pod, request);
   const { deleteOptions = {} } = Object(request.body);
   if ((deleteOptions.preconditions?.uid ?? pod.uid) !== pod.uid)
     return conflict(PODS, pod.name, 'the UID in the precondition does not match the UID in record');
   const [ready, desired] = [readyCount(pod.app), desiredHealthy(pod.app)];
   // No budget is asked about a pod that is pending, terminating or finished.
-  if (pod.app.budget && pod.run && !budgetAllows({ healthy: ready, wanted: desired }, pod.isReady)) {
+  const isRunning = pod.startedAt !== undefined && pod.deletedAt === undefined && !pod.end;
+  if (pod.app.budget && isRunning && !budgetAllows({ healthy: ready, wanted: desired }, pod.isReady)) {
     const message = `The disruption budget ${pod.app.spec.name} needs ${desired} healthy pods and has ${ready} currently`;
     return failure(429, 'TooManyRequests', "Cannot evict pod as it would violate the pod's disruption budget.", {
       causes: [{ reason: 'DisruptionBudget', message }],
@@ -122,4 +126,18 @@ function evict(site: Site, pod: Pod, request: ApiRequest): ApiReply {
   }
   if (!isDryRun(request)) deletePod(site, pod, 'eviction');
   return { status: 201, body: { kind: 'Status', status: 'Success', code: 201 } };
+}
+
+/** What the webhook answers, if it refuses this pod's eviction. */
+export function denialOf({ app: { webhook }, run }: Pod): { code: number; message: string } | undefined {
+  const message = webhook?.movesInSeconds ? 'the eviction has started a migration' : 'this pod cannot be moved';
+  return webhook && run && { code: webhook.code, message };
+}
+
+/** Admission comes before the budget, and sees dry runs too. The server adds neither a reason nor details. */
+function refuse({ world }: Site, pod: Pod, request: ApiRequest): ApiReply {
+  const { movesInSeconds } = pod.app.webhook;
+  if (movesInSeconds && !isDryRun(request)) pod.movesAt ??= world.clock.now() + movesInSeconds * 1_000;
+  const { code, message } = denialOf(pod);
+  return failure(code, undefined, `admission webhook "${WEBHOOK}" denied the request: ${message}`);
 }

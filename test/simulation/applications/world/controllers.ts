@@ -4,6 +4,7 @@ import { type App, isOrdered, livePods, nodesFor, nodesThatFit, type Pod, readyC
 /** One pass of the application's controller, and of the scheduler. */
 export function control(site: Site, app: App, now: number): void {
   if (app.isDeleted) return;
+  for (const pod of app.pods) if (now >= pod.movesAt) deletePod(site, pod, 'eviction');
   if (app.spec.kind === 'Deployment') controlDeployment(site, app, now);
   else controlSlots(site, app, now);
   for (const pod of livePods(app)) pod.node ??= schedule(site, pod);

@@ -3,6 +3,7 @@ import { once } from '../../../../internal/simulator/kube/shared.ts';
 import { readMachineConfig } from '../../../../pkg/machineconfig/index.ts';
 import {
   type Files,
+  graceOf,
   isServing,
   isSick,
   NAMESPACE,
@@ -19,7 +20,10 @@ import { causeDemand, disconnect, runClient, startClients } from './programs.ts'
 /** The age at which a kubelet renews a token. */
 export const RENEWAL_MS = 2_880_000;
 const SYNC_MS = 75_000;
-const TERMINATION_MS = 4_000;
+const STOP_SECONDS = 4;
+
+/** How long a pod tolerates an unreachable node by default. */
+const TOLERATION_MS = 300_000;
 
 /** How long the containers of a crash loop run, and the longest pause before the kubelet starts them again. */
 const CRASH_MS = 20_000;
@@ -29,10 +33,41 @@ const signerIn = once((config) => readMachineConfig(config, 'a config').serviceA
 
 /** Begins to terminate a pod. One that has ended goes at once. */
 export function deletePod(site: Site, pod: Pod, cause: StopCause): void {
-  if (pod.end) pod.app.finished = pod.app.finished.filter((each) => each !== pod);
-  if (pod.end || pod.deletedAt !== undefined) return;
-  stopContainers(site, pod, cause);
-  pod.deletedAt = site.world.clock.now();
+  if (pod.deletedAt !== undefined) return;
+  const { app } = pod;
+  const now = site.world.clock.now();
+  // The owner does not wait for a slow pod, and deletes it by force.
+  pod.stopsAt = now + (cause === 'owner' ? STOP_SECONDS : secondsToStop(pod)) * 1_000;
+  if (!pod.end) stopContainers(site, pod, cause);
+  else if (app.spec.stop !== 'finalizer') app.finished = app.finished.filter((each) => each !== pod);
+  pod.deletedAt = now;
+}
+
+function secondsToStop({ app, run }: Pod): number {
+  const { stop = STOP_SECONDS } = app.spec;
+  if (run === undefined || stop === 'finalizer') return STOP_SECONDS;
+  return stop === 'hangs' ? Infinity : Math.min(stop, graceOf(app));
+}
+
+/** Runs one second of a deleted pod. Only its kubelet removes it, so it stays while its node is down. */
+function terminate(site: Site, pod: Pod, machine: SimMachine | undefined, now: number): void {
+  const { app } = pod;
+  if (machine?.isUp === false) pod.stopsAt = Math.min(pod.stopsAt, now);
+  if (machine && (!machine.isUp || now < pod.stopsAt)) return;
+  if (app.spec.stop !== undefined) site.tell(`${pod.name} has stopped`);
+  app.pods = app.pods.filter((each) => each !== pod);
+  if (app.spec.stop !== 'finalizer') return;
+  pod.end = { phase: 'Succeeded', at: now };
+  app.finished.push(pod);
+}
+
+/** Runs one second of a pod whose node has no power. It counts as ready until Kubernetes misses the node. */
+function strand(site: Site, pod: Pod, { node }: SimMachine, now: number): void {
+  for (const client of pod.run?.clients ?? []) disconnect(client);
+  if (node.ready === 'True') return;
+  if (pod.run) stopContainers(site, pod, 'power loss');
+  pod.strandedAt ??= now;
+  if (now - pod.strandedAt >= TOLERATION_MS && pod.app.spec.kind !== 'DaemonSet') deletePod(site, pod, 'power loss');
 }
 
 /** Ends a pod with its node. The kubelet never starts it again, so its controller must create another. */
@@ -63,15 +98,14 @@ function setReady({ world, tell }: Site, pod: Pod, isReady: boolean): void {
 
 /** Runs one second of a pod. */
 export function runPod(site: Site, pod: Pod): void {
-  const { app } = pod;
   const now = site.world.clock.now();
   const machine = site.world.find(pod.node ?? '');
-  if (pod.deletedAt !== undefined) {
-    if (machine === undefined || (machine.isUp && now - pod.deletedAt >= TERMINATION_MS))
-      app.pods = app.pods.filter((each) => each !== pod);
-    return;
-  }
-  if (machine === undefined) return;
+  if (pod.deletedAt !== undefined) terminate(site, pod, machine, now);
+  else if (site.powerless.has(pod.node)) strand(site, pod, machine, now);
+  else if (machine !== undefined) keepRunning(site, pod, machine, now);
+}
+
+function keepRunning(site: Site, pod: Pod, machine: SimMachine, now: number): void {
   if (pod.run && (!machine.isUp || pod.run.boot !== machine.boot)) finish(site, pod);
   else if (pod.run === undefined) start(site, pod, machine, now);
   if (pod.run) runContainers(site, pod, machine, pod.run);
@@ -129,7 +163,9 @@ export function start(site: Site, pod: Pod, machine: SimMachine, startedAt: numb
   };
   const clients = startClients(site, pod.app, files, startedAt);
   pod.run = { startedAt, boot: machine.boot, files, clients, isWarm: false };
-  pod.startedAt = startedAt;
+  if (pod.startedAt !== undefined) pod.restarts += 1;
+  pod.startedAt ??= startedAt;
+  pod.strandedAt = undefined;
   causeDemand(site, pod);
 }
 

@@ -35,8 +35,18 @@ export interface AppSpec {
    * - `apart`: at most one pod on a node.
    * - `local`: each pod is bound to the disk of its first node.
    * - `pinned`: a node selector names the first control plane.
+   * - `large`: only the first control plane has room for it, which only the scheduler knows.
    */
-  readonly placement?: 'apart' | 'local' | 'pinned';
+  readonly placement?: 'apart' | 'local' | 'pinned' | 'large';
+  /**
+   * How many seconds a pod needs to stop. The kubelet kills it at the end of its grace period.
+   * - `hangs`: it cannot be killed, as with a dead NFS mount, and stays until its node reboots.
+   * - `finalizer`: it stops at once, but its object stays for good.
+   */
+  readonly stop?: number | 'hangs' | 'finalizer';
+  readonly graceSeconds?: number;
+  /** An admission webhook refuses its evictions with this code. Its operator may then move the pod, as KubeVirt does. */
+  readonly webhook?: { readonly code: 400 | 403 | 429; readonly movesInSeconds?: number };
   /** Whether a StatefulSet's `podManagementPolicy` is `Parallel`, in place of the default `OrderedReady`. */
   readonly isParallel?: boolean;
   /** An earlier application, which must have a ready pod for a pod of this one to finish its start. */
@@ -122,7 +132,13 @@ export interface Pod {
   /** Whether it stays unready, or keeps crashing, until its owner fixes it. */
   isBroken: boolean;
   deletedAt?: number;
-  /** How the shutdown of its node ended it. */
+  /** When the containers of a deleted pod have stopped, or will. */
+  stopsAt?: number;
+  /** When its operator will move it, after an eviction that the webhook refused. */
+  movesAt?: number;
+  /** Since when Kubernetes has known that its node is unreachable. */
+  strandedAt?: number;
+  /** How it ended, if its object outlives it. */
   end?: { readonly phase: 'Succeeded' | 'Failed'; readonly at: number };
 }
 
@@ -135,6 +151,7 @@ export interface App {
   readonly needed: App | undefined;
   replicas: number;
   budget: AppSpec['budget'];
+  webhook: AppSpec['webhook'];
   annotations: Readonly<Record<string, string>>;
   /** The annotations of each pod template, oldest first, and the size of its ReplicaSet. */
   readonly revisions: { readonly annotations: Readonly<Record<string, string>>; size: number }[];
@@ -147,7 +164,7 @@ export interface App {
   created: number;
 }
 
-export type StopCause = 'eviction' | 'deletion' | 'rollout' | 'reboot' | 'owner';
+export type StopCause = 'eviction' | 'deletion' | 'rollout' | 'reboot' | 'owner' | 'power loss';
 
 /** A simulated cluster with applications. */
 export interface Site {
@@ -158,6 +175,8 @@ export interface Site {
   readonly beginsAt: number;
   /** How many stale tokens each API server has accepted, by node and process. */
   readonly staleUses: Map<string, number>;
+  /** The nodes that have lost power. */
+  readonly powerless: Set<string>;
   /** Adds a line to the story of the run. */
   tell(text: string): void;
   /** Called just before a pod stops. */
@@ -166,6 +185,8 @@ export interface Site {
 }
 
 export const livePods = ({ pods }: App): Pod[] => pods.filter(({ deletedAt }) => deletedAt === undefined);
+
+export const graceOf = ({ spec }: App): number => spec.graceSeconds ?? 30;
 
 export const readyCount = ({ pods }: App): number => pods.filter(({ isReady }) => isReady).length;
 
@@ -185,9 +206,9 @@ export const usesStaleToken = (app: App): boolean => clientsOf(app).some(({ isSt
 
 export const processOf = ({ name, plane }: SimMachine): string => `${name}/${plane?.apiServer.instance}`;
 
-/** The nodes that the application's node selector allows. */
+/** The nodes that the application's node selector allows, and that have room for it. */
 export function nodesFor(world: World, { onControlPlanes, placement }: AppSpec): string[] {
-  if (placement === 'pinned') return [PINNED_NODE];
+  if (placement === 'pinned' || placement === 'large') return [PINNED_NODE];
   return (onControlPlanes ? world.planes() : world.machines()).map(({ name }) => name);
 }
 
@@ -206,7 +227,8 @@ export function desiredHealthy({ budget, replicas }: App): number {
 }
 
 /** Whether waiting would not make the pod of use. */
-export function isSick({ app, isBroken, run }: Pod): boolean {
+export function isSick({ app, isBroken, run, strandedAt }: Pod): boolean {
+  if (strandedAt !== undefined) return true;
   const isRefused = ({ container, lostAt }: Client): boolean => container === 0 && lostAt !== undefined;
   if (isBroken || (app.spec.readiness === 'api' && run?.clients.some(isRefused))) return true;
   return !run?.isWarm && app.needed !== undefined && isOut(app.needed);

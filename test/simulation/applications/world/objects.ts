@@ -4,6 +4,7 @@ import { toTime } from '../../../../pkg/kube/index.ts';
 import {
   type App,
   desiredHealthy,
+  graceOf,
   isOrdered,
   isStateful,
   livePods,
@@ -18,7 +19,6 @@ export const OPERATOR_GROUP = 'db.example.com';
 
 const HOSTNAME = 'kubernetes.io/hostname';
 const CREATED = toTime(WORLD_START - 2 * 86_400_000);
-const GRACE_SECONDS = 30;
 
 const TOKEN_MOUNT = { name: 'kube-api-access', mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' };
 const TOKEN_VOLUME = {
@@ -48,10 +48,11 @@ function podSpecOf(app: App) {
   return {
     serviceAccountName: name,
     restartPolicy: 'Always',
-    terminationGracePeriodSeconds: GRACE_SECONDS,
+    terminationGracePeriodSeconds: graceOf(app),
     containers: containers.map((_, index) => ({
       name: `c${index}`,
       image: `example.com/${name}-${index}:1`,
+      ...(placement === 'large' && { resources: { requests: { memory: '16Gi' } } }),
       ...(past !== 'crash-loop' && { readinessProbe: { httpGet: { port: 8_080 + index } } }),
     })),
     ...(onControlPlanes && { nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } }),
@@ -62,9 +63,17 @@ function podSpecOf(app: App) {
   };
 }
 
+const finalizersOf = ({ spec }: App) => spec.stop === 'finalizer' && { finalizers: ['example.com/cleanup'] };
+
+/** Once the containers have stopped, the kubelet deletes the pod again, without a grace period. */
+function deletionOf({ app, deletedAt, node, end }: Pod) {
+  const seconds = end || node === undefined ? 0 : graceOf(app);
+  return { deletionTimestamp: toTime(deletedAt + seconds * 1_000), deletionGracePeriodSeconds: seconds };
+}
+
 function templateOf(app: App, revision: number) {
   const { annotations } = app.revisions[revision];
-  return { metadata: { labels: { app: app.spec.name }, annotations }, spec: podSpecOf(app) };
+  return { metadata: { labels: { app: app.spec.name }, annotations, ...finalizersOf(app) }, spec: podSpecOf(app) };
 }
 
 export function podObject(pod: Pod) {
@@ -79,7 +88,8 @@ export function podObject(pod: Pod) {
       creationTimestamp: toTime(pod.createdAt),
       labels: { app: app.spec.name, [isOfSet ? 'pod-template-hash' : 'controller-revision-hash']: `r${revision}` },
       ...(isOfSet ? ownedBy('ReplicaSet', `${app.spec.name}-r${revision}`) : ownedBy(app.spec.kind, app.spec.name)),
-      ...(deletedAt !== undefined && { deletionTimestamp: toTime(deletedAt + GRACE_SECONDS * 1_000) }),
+      ...(deletedAt !== undefined && deletionOf(pod)),
+      ...finalizersOf(app),
     }),
     spec: {
       ...spec,
@@ -101,7 +111,7 @@ function podStatus(pod: Pod) {
   const ready = { status: isReady ? 'True' : 'False', lastTransitionTime };
   return {
     phase: end?.phase ?? (startedAt === undefined ? 'Pending' : 'Running'),
-    ...(end && { reason: 'Terminated' }),
+    ...(end && pod.deletedAt === undefined && { reason: 'Terminated' }),
     ...(startedAt !== undefined && { startTime: toTime(startedAt) }),
     conditions: [
       { type: 'Ready', ...ready },
@@ -118,11 +128,13 @@ function podStatus(pod: Pod) {
   };
 }
 
-function containerState({ startedAt, run, end, deletedAt }: Pod, index: number) {
+function containerState({ startedAt, run, end }: Pod, index: number) {
   if (run?.restartsAt !== undefined) return { waiting: { reason: 'CrashLoopBackOff' } };
   if (run) return { running: { startedAt: toTime(run.startedAt + index * SIDECAR_MS) } };
   if (startedAt === undefined) return { waiting: { reason: 'ContainerCreating' } };
-  return terminated(end?.phase === 'Failed' ? 143 : 0, startedAt, end?.at ?? deletedAt);
+  // It is still stopping, or its kubelet cannot report.
+  if (end === undefined) return { running: { startedAt: toTime(startedAt + index * SIDECAR_MS) } };
+  return terminated(end.phase === 'Failed' ? 143 : 0, startedAt, end.at);
 }
 
 function terminated(exitCode: number, startedAt: number, at: number) {

@@ -31,7 +31,15 @@ export async function createSite(world: World<Mint>, specs: readonly AppSpec[]):
   for (const machine of world.machines()) kubernetes.heartbeat(world, machine);
 
   const [log, beginsAt] = [createAuditLog(clock.now), clock.now() + HISTORY_MS];
-  const site: Site = { world, apps: [], staleUses: new Map(), log, beginsAt, tell: () => undefined };
+  const site: Site = {
+    world,
+    apps: [],
+    staleUses: new Map(),
+    powerless: new Set(),
+    log,
+    beginsAt,
+    tell: () => undefined,
+  };
   for (const spec of specs) site.apps.push(createApp(site, spec));
   tick(site, 0);
   await clock.run(clock.sleep(HISTORY_MS));
@@ -59,6 +67,7 @@ function createApp(site: Site, spec: AppSpec): App {
     needed: site.apps.find((each) => each.spec.name === spec.needs),
     replicas,
     budget: spec.budget,
+    webhook: spec.webhook,
     annotations: {},
     revisions: [{ annotations: {}, size: replicas }],
     disks: new Map(),

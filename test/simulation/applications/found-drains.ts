@@ -1,0 +1,48 @@
+import { during, reboots } from './builders.ts';
+import type { Scenario } from './scenario.ts';
+
+const TIED = { placement: 'pinned' } as const;
+const SLOW = { ...TIED, stop: 100, graceSeconds: 120 } as const;
+
+/** The fixed failures of drains that meet an obstacle. */
+export const DRAINS: Readonly<Record<string, Scenario>> = {
+  'a tied pod needs six minutes to stop': reboots('1+1', [TIED, { ...TIED, stop: 360, graceSeconds: 600 }], {
+    onBlock: 'rerun',
+  }),
+  'a tied pod never stops': reboots('1+1', [TIED, { ...TIED, stop: 'hangs' }]),
+  'a finalizer keeps an evicted pod': reboots('1+1', [{ replicas: 2, stop: 'finalizer' }]),
+  'a replica fails elsewhere while other pods move': reboots(
+    '3+0',
+    [
+      { kind: 'Database', replicas: 3, placement: 'apart' },
+      { replicas: 6, startSeconds: 60 },
+    ],
+    during('drain', 'replica-fails', 10),
+  ),
+  'another control plane fails during a reboot': reboots(
+    '3+0',
+    [TIED],
+    during('reboot', 'node-fails', 0, { offSeconds: 1_200 }),
+  ),
+  'a worker fails during a drain': reboots(
+    '1+1',
+    [TIED, SLOW],
+    during('drain', 'node-fails', 20, { offSeconds: 1_200 }),
+  ),
+  'the owner pauses a drain': reboots('1+1', [TIED, SLOW], during('drain', 'pause', 20)),
+  'the owner presses Ctrl-C in a drain': reboots('1+1', [TIED, SLOW], during('drain', 'ctrl-c', 20)),
+  'every drain times out': reboots('1+1', [TIED, SLOW], during('drain', 'timeout', 20, { times: 3 })),
+  'the owner has cordoned the only control plane': reboots('1+1', [TIED], { cordoned: 'cp1' }),
+  'applications need a database that has no room elsewhere': reboots('1+1', [
+    { kind: 'StatefulSet', placement: 'large' },
+    ...Array(5).fill({ needs: 'alder' }),
+    TIED,
+  ]),
+  'the owner skips a pod that a webhook holds': reboots('1+1', [TIED, { replicas: 2, webhook: { code: 429 } }], {
+    onBlock: 'skip',
+  }),
+  'pods migrate one after the other, behind a webhook': reboots(
+    '3+0',
+    [200, 200, 200, 400, 200, 200].map((movesInSeconds) => ({ webhook: { code: 429, movesInSeconds } })),
+  ),
+};
