@@ -4,11 +4,16 @@ import type { Scenario } from './scenario.ts';
 const TIED = { placement: 'pinned' } as const;
 const SLOW = { ...TIED, stop: 100, graceSeconds: 120 } as const;
 
-/** The fixed failures of drains that meet an obstacle. */
-export const DRAINS: Readonly<Record<string, Scenario>> = {
+/** The fixed failures of drains that `npm run test:full` repeats. */
+export const SAMPLE_DRAINS: Readonly<Record<string, Scenario>> = {
   'a tied pod needs six minutes to stop': reboots('1+1', [TIED, { ...TIED, stop: 360, graceSeconds: 600 }], {
     onBlock: 'rerun',
   }),
+  'every drain times out': reboots('1+1', [TIED, SLOW], during('drain', 'timeout', 20, { times: 3 })),
+};
+
+/** The others, which run nightly. */
+export const DRAINS: Readonly<Record<string, Scenario>> = {
   'a tied pod never stops': reboots('1+1', [TIED, { ...TIED, stop: 'hangs' }]),
   'a finalizer keeps an evicted pod': reboots('1+1', [{ replicas: 2, stop: 'finalizer' }]),
   'a replica fails elsewhere while other pods move': reboots(
@@ -31,7 +36,6 @@ export const DRAINS: Readonly<Record<string, Scenario>> = {
   ),
   'the owner pauses a drain': reboots('1+1', [TIED, SLOW], during('drain', 'pause', 20)),
   'the owner presses Ctrl-C in a drain': reboots('1+1', [TIED, SLOW], during('drain', 'ctrl-c', 20)),
-  'every drain times out': reboots('1+1', [TIED, SLOW], during('drain', 'timeout', 20, { times: 3 })),
   'the owner has cordoned the only control plane': reboots('1+1', [TIED], { cordoned: 'cp1' }),
   'applications need a database that has no room elsewhere': reboots('1+1', [
     { kind: 'StatefulSet', placement: 'large' },
@@ -39,6 +43,9 @@ export const DRAINS: Readonly<Record<string, Scenario>> = {
     TIED,
   ]),
   'the owner skips a pod that a webhook holds': reboots('1+1', [TIED, { replicas: 2, webhook: { code: 429 } }], {
+    onBlock: 'skip',
+  }),
+  'a webhook refuses with the default code': reboots('1+1', [{ ...TIED, replicas: 2, webhook: { code: 400 } }], {
     onBlock: 'skip',
   }),
   'pods migrate one after the other, behind a webhook': reboots(

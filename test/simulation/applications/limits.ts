@@ -1,4 +1,5 @@
 import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import { DRAIN_PINS } from './drain-limits.ts';
 import { type Pin, pin, timesOf, told } from './pin.ts';
 import type { Finding } from './run.ts';
 import { plainScenarioOf } from './scenario.ts';
@@ -233,4 +234,6 @@ const PINS: Readonly<Record<string, Pin>> = {
 };
 
 /** The failures that the search still finds. `docs/development/known-limits.md` describes each. */
-export const LIMITS = Object.fromEntries(Object.entries(PINS).map(([name, limit]) => [name, pin(limit)]));
+export const LIMITS = Object.fromEntries(
+  Object.entries({ ...PINS, ...DRAIN_PINS }).map(([name, limit]) => [name, pin(limit)]),
+);

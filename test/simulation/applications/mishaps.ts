@@ -85,7 +85,8 @@ export function planMishap(session: Session): (stage: string) => void {
     const isDue = stage === mishap.stage && (during === undefined || isInStep());
     if (isDue && !wasDue && left > 0) {
       left -= 1;
-      cancel = site.world.clock.schedule(seconds * 1_000, () => {
+      // The checks need a second to see that the step came first.
+      cancel = site.world.clock.schedule(Math.max(seconds, during ? 1 : 0) * 1_000, () => {
         site.tell(`mishap: ${what}`);
         EFFECTS[what](session);
       });

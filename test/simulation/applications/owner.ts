@@ -101,7 +101,7 @@ async function abort(session: Session): Promise<void> {
 
 /** Takes a remedy, if there is one that the owner can take. */
 async function unblock(session: Session, { reason, message = '', remedies = [] }: Block): Promise<boolean> {
-  const { scenario, site, scene, terminal, fail } = session;
+  const { scenario, site } = session;
   if (reason === 'OldTokensInUse' && remedies[0]?.action !== 'run') {
     for (const app of site.apps.filter(usesStaleToken)) {
       heal(site, app);
@@ -118,14 +118,17 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
   );
   const skip = remedies.find(({ args }) => args?.includes('--skip-workload'));
   const remedy = (scenario.onBlock === 'skip' || fixable.length === 0 ? skip : undefined) ?? remedies[0];
-  if (remedy?.action === 'run') {
-    scene.typed.push(...remedy.args);
-    const result = await terminal.run(remedy.args.join(' '));
-    if (result.code !== 0) fail('W4 a remedy is accepted', lastWords(result));
-    return result.code === 0;
-  }
+  if (remedy?.action === 'run') return runRemedy(session, remedy.args);
   for (const app of fixable) await repairApp(site, app, message);
-  return fixable.length > 0;
+  const again = remedies.find(({ args }) => args?.join(' ') === 'operation resume');
+  return again ? runRemedy(session, again.args) : fixable.length > 0;
+}
+
+async function runRemedy({ scene, terminal, fail }: Session, args: readonly string[]): Promise<boolean> {
+  scene.typed.push(...args);
+  const result = await terminal.run(args.join(' '));
+  if (result.code !== 0) fail('W4 a remedy is accepted', lastWords(result));
+  return result.code === 0;
 }
 
 async function repairApp(site: Site, app: App, message: string): Promise<void> {
@@ -152,6 +155,8 @@ async function look({ site, terminal, checks }: Session, afterSeconds = 0): Prom
 /** Checks the status for a while after the rotation, and deals with each alarm. */
 export async function lookAfter(session: Session): Promise<void> {
   const { site, scenario } = session;
+  // A node that is still off is not Ichor's concern any more.
+  for (const name of [...site.powerless]) await repairNode(session, name);
   await look(session);
   await look(session, 185);
   const status = await look(session, 780);

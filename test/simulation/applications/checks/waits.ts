@@ -1,4 +1,4 @@
-import { type App, desiredHealthy, isServing, usesStaleToken } from '../world/model.ts';
+import { type App, desiredHealthy, isServing, servingCount, usesStaleToken } from '../world/model.ts';
 import { hasIchorsCordon, isWithdrawn } from '../world/nodes.ts';
 import {
   type Block,
@@ -68,6 +68,10 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
 
   return {
     tick() {
+      // A workload that has been repaired can become worse again.
+      for (const app of apps)
+        if (soundBefore.get(app) < app.replicas)
+          soundBefore.set(app, Math.max(soundBefore.get(app), Math.min(soundCount(app), servingCount(app))));
       for (const machine of world.planes()) {
         const { name, isRebooting } = machine;
         if (isRebooting && hopeless?.node === name) hopeless = undefined;

@@ -1,0 +1,47 @@
+import { during, reboots } from './builders.ts';
+import { type Pin, timesOf, told } from './pin.ts';
+
+const PLAN = 'W1 the plan names an unavoidable outage';
+const TIED = 'W5 a tied pod is down for about the reboot';
+
+/** The known limits of drains that meet an obstacle. */
+export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
+  'a pod finds no room early in a long drain': {
+    scenario: reboots('1+1', [{ placement: 'large' }, { placement: 'pinned', stop: 360, graceSeconds: 600 }]),
+    rules: [TIED],
+    when(failure) {
+      const [{ name, placement }] = failure.apps;
+      const learnedAt = timesOf(failure, `no other node can run .*/${name}\\b`).at(-1);
+      return placement === 'large' && learnedAt >= timesOf(failure, 'cordoning it before').at(-1);
+    },
+  },
+  'several replicas have no room elsewhere': {
+    scenario: reboots('1+1', [
+      { placement: 'large', replicas: 3 },
+      { replicas: 4, startSeconds: 120 },
+    ]),
+    rules: [TIED, PLAN],
+    when: ({ apps: [{ placement, replicas }] }) => placement === 'large' && replicas > 1,
+  },
+  'a reboot gives a pod that has long been unready a new start, under a budget': {
+    scenario: reboots('1+1', [
+      { kind: 'StatefulSet', placement: 'pinned', past: 'sick-replica', budget: { minAvailable: 1 } },
+    ]),
+    rules: ['W4 a block names its cause'],
+    when: (failure) =>
+      failure.apps.some(({ name, past }) => {
+        const [, pod] = RegExp(`allows no eviction of apps/(${name}-\\d)$`).exec(failure.message) ?? [];
+        return past === 'sick-replica' && told(failure, ` ${pod} on \\S+ stops: reboot`);
+      }),
+  },
+  'a workload loses its other replicas after the plan': {
+    scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),
+    rules: [PLAN],
+    when(failure) {
+      const [{ name, readiness }] = failure.apps;
+      const isCutOff = readiness === 'api' && told(failure, ` ${name}-.* container 0 loses the API`);
+      const hasFailed = told(failure, ` ${name}-\\S+ on \\S+ (fails|stops: power loss)`);
+      return failure.message.includes(' leaves 0 of ') && (isCutOff || hasFailed);
+    },
+  },
+};
