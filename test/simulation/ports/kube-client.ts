@@ -16,6 +16,7 @@ import {
   type KubeRequest,
   type StatusCause,
 } from '../../../pkg/kube/index.ts';
+import { kindOf as errorKindOf } from '../../../pkg/kube/transport/reply.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 
 /** Everything that a client of a simulated API server needs. */
@@ -162,33 +163,16 @@ function kindOf(path: string): string {
   return ['eviction', 'nodes', 'configmaps', 'deployments'].find((kind) => parts.includes(kind)) ?? path;
 }
 
-const KINDS: Readonly<Record<number, KubeErrorKind>> = {
-  401: 'unauthorized',
-  403: 'forbidden',
-  404: 'not-found',
-  409: 'conflict',
-  410: 'expired',
-  422: 'invalid',
-  429: 'too-many-requests',
-  500: 'server-error',
-};
-
 function errorOf(server: string, { doing }: KubeRequest, { status, body }: ApiReply): KubeError {
   const { reason, message, details } = body as {
     reason: string;
     message: string;
     details?: { name?: string; causes?: readonly StatusCause[] };
   };
-  // As with the real client, a 404 that names no object means that the path is not served.
-  const isUnserved = status === 404 && details?.name === undefined;
   return withoutStack(
     () =>
       new KubeError({
-        kind: isUnserved
-          ? 'discovery'
-          : reason === 'AlreadyExists'
-            ? 'already-exists'
-            : (KINDS[status] ?? 'unexpected-reply'),
+        kind: errorKindOf(status, { reason, details }, message ?? ''),
         server,
         doing,
         found: message,

@@ -66,6 +66,14 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
   const isOutOfAttempts = (message: string): boolean =>
     [...scene.attempts].some(([name, count]) => count >= MOST_ATTEMPTS && message.startsWith(`${name}:`));
 
+  function judgeAdvice({ message, remedies }: Block, causes: readonly App[]): void {
+    const advised = remedies.flatMap(({ args = [] }) => args).join(' ');
+    if (message.includes('admission webhook') && !advised.includes('--skip-workload'))
+      fail('W4 a refusal can be skipped', message);
+    if (apps.some((app) => names(advised, app) && !causes.includes(app) && !isSkipped(scene, app)))
+      fail('W4 a remedy touches only the workload at fault', `${advised}, for: ${message}`);
+  }
+
   return {
     tick() {
       // A workload that has been repaired can become worse again.
@@ -95,9 +103,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
       if (named.every((app) => isSkipped(scene, app))) fail('W4 a skip leads on', message);
       if (hopeless?.held.some((app) => named.includes(app) && holds(app, hopeless.node)))
         fail('W4 no drain begins that cannot end', message);
-      const advised = remedies.flatMap(({ args = [] }) => args).join(' ');
-      if (apps.some((app) => names(advised, app) && !causes.includes(app) && !isSkipped(scene, app)))
-        fail('W4 a remedy touches only the workload at fault', `${advised}, for: ${message}`);
+      judgeAdvice({ message, remedies }, causes);
     },
   };
 }
