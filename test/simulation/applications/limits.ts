@@ -146,7 +146,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       '3+0',
       REBOOTS,
       { name: 'cedar', kind: 'StatefulSet', replicas: 3, startSeconds: 180, isParallel: true },
-      { seed: 270010034, mishap: { what: 'abort', stage: 'Accepting', seconds: 14 } },
+      { seed: 270010034, mishap: { what: 'abort', stage: 'Accepting', seconds: 20 } },
     ),
     rules: ['W4 a healthy workload blocks nothing'],
     when: (failure) =>
