@@ -34,6 +34,15 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
         return past === 'sick-replica' && told(failure, ` ${pod} on \\S+ stops: reboot`);
       }),
   },
+  'Ctrl-C releases the node of a leak response that is blocked': {
+    scenario: reboots('3+0', [{ placement: 'pinned' }], {
+      flags: '--only etcd --compromised',
+      ...during('drain', 'node-fails', 2, { offSeconds: 1_200 }),
+    }),
+    rules: ['W4 a long wait has a remedy', 'W4 a healthy workload blocks nothing'],
+    when: ({ scenario, message }) =>
+      scenario.flags.includes('--compromised') && message.endsWith('uncordoning it, because its drain has stopped'),
+  },
   'a workload loses its other replicas after the plan': {
     scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),
     rules: [PLAN],

@@ -85,12 +85,6 @@ const PINS: Readonly<Record<string, Pin>> = {
         ({ name, past }) => past === 'crash-loop' && told(failure, ` ${name}-.*before its first crash`),
       ),
   },
-  'two old crash loops look ready in new pods': {
-    scenario: plainScenarioOf(3116),
-    rules: ['W4 a remedy touches only the workload at fault'],
-    when: ({ apps, message }) =>
-      message.includes('CrashLoopBackOff') && apps.every(({ past }) => past === 'crash-loop'),
-  },
   'a drained replica does not return, and the rotation after an abort counts the rest': {
     scenario: aScenario(
       '1+1',

@@ -5,7 +5,7 @@ import { awaitStart, heal, pass, replacePods, rolloutRestart } from './hands.ts'
 import type { Scenario } from './scenario.ts';
 import { type Result, type Terminal, TIMEOUT_SECONDS } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
-import { type App, isSick, type Site, servingCount, usesStaleToken } from './world/model.ts';
+import { type App, isHung, isSick, type Site, servingCount, usesStaleToken } from './world/model.ts';
 import { restorePower } from './world/nodes.ts';
 
 /** A run in progress. */
@@ -114,7 +114,11 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
   if (await repairNode(session, message)) return true;
   const named = site.apps.filter((app) => names(message, app));
   const fixable = named.filter(
-    (app) => app.pods.some(isSick) || app.budget || app.webhook || app.spec.strategy === 'OnDelete',
+    (app) =>
+      app.pods.some((pod) => isSick(pod) || isHung(pod)) ||
+      app.budget ||
+      app.webhook ||
+      app.spec.strategy === 'OnDelete',
   );
   const skip = remedies.find(({ args }) => args?.includes('--skip-workload'));
   const remedy = (scenario.onBlock === 'skip' || fixable.length === 0 ? skip : undefined) ?? remedies[0];
@@ -133,7 +137,10 @@ async function runRemedy({ scene, terminal, fail }: Session, args: readonly stri
 
 async function repairApp(site: Site, app: App, message: string): Promise<void> {
   if (app.pods.some(isSick)) heal(site, app);
-  else if (app.spec.strategy === 'OnDelete' && message.includes('OnDelete')) await replacePods(site, app);
+  else if (app.pods.some(isHung)) {
+    site.tell(`the owner deletes the stuck pods of ${app.spec.name} by force`);
+    app.pods = app.pods.filter((pod) => !isHung(pod));
+  } else if (app.spec.strategy === 'OnDelete' && message.includes('OnDelete')) await replacePods(site, app);
   else {
     const guard = app.webhook && message.includes('webhook') ? 'webhook' : 'budget';
     site.tell(`the owner removes the ${guard} of ${app.spec.name}`);

@@ -1,4 +1,4 @@
-import { type App, desiredHealthy, isServing, servingCount, usesStaleToken } from '../world/model.ts';
+import { type App, desiredHealthy, isHung, isServing, servingCount, usesStaleToken } from '../world/model.ts';
 import { hasIchorsCordon, isWithdrawn } from '../world/nodes.ts';
 import {
   type Block,
@@ -37,7 +37,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
   function barsReboot(app: App, node: string): boolean {
     const pods = servingOn(app, node);
     if (app.webhook && !app.webhook.movesInSeconds && app.pods.some((pod) => pod.node === node && pod.run)) return true;
-    const isDegraded = soundCount(app) < app.replicas;
+    const isDegraded = soundCount(app) < app.replicas || app.pods.some(isHung);
     return holds(app, node) || pods.some(wouldNotReturn) || (isDegraded && holdsMajority(app, pods.length));
   }
 

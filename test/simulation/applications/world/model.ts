@@ -188,6 +188,9 @@ export const livePods = ({ pods }: App): Pod[] => pods.filter(({ deletedAt }) =>
 
 export const graceOf = ({ spec }: App): number => spec.graceSeconds ?? 30;
 
+/** Whether a pod will never stop by itself, and keeps its controller from replacing it. */
+export const isHung = ({ slot, stopsAt }: Pod): boolean => stopsAt === Infinity && slot !== undefined;
+
 export const readyCount = ({ pods }: App): number => pods.filter(({ isReady }) => isReady).length;
 
 /** Whether a pod is of use. One in a crash loop is not, from its first crash on, even while it is ready. */
