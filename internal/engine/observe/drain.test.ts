@@ -93,6 +93,9 @@ describe('a pod that stops', () => {
     const drain = aDrain();
     await drain.steps(2, [db('R1 R1 R2')]);
     expect(await drain.step([terminating(db('R1 R1 R2'), 100, 30)])).toBe('wait');
+    drain.pass(301);
+    expect(await drain.step([terminating(db('R1 R1 R2'), 401, 30)])).toBe('uncordon');
+    expect(drain.status.drainStall.message).toMatch(/db-0 is still terminating.*db-1 is waiting/);
   });
 });
 

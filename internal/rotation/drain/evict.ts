@@ -105,12 +105,14 @@ function cutoffOf(pods: readonly DrainedPod[]): string {
 }
 
 /** Stops a drain that has passed its deadline, and names what it was waiting for. */
-function stall(context: Context, { node, current, held, awaited = [] }: Evictions, down: readonly Outage[]): Decision {
-  const pods = held.length + awaited.length > 0 ? held : current;
-  const causes = [...new Set([...pods, ...awaited].map(({ owner }) => owner))];
+function stall(context: Context, round: Evictions, down: readonly Outage[]): Decision {
+  const { node, pods, current, held, awaited = [] } = round;
+  const holding = held.length + awaited.length > 0 ? held : current;
+  const causes = [...new Set([...holding, ...awaited].map(({ owner }) => owner))];
   const outages = down.filter(({ owner }) => causes.includes(owner));
+  const stopping = pods.filter(({ owner, state }) => state === 'terminating' && causes.includes(owner));
   const texts = [
-    ...pods.map((pod) => `${pod.pod} is ${heldText(pod) ?? 'still on the node'}`),
+    ...[...new Set([...stopping, ...holding])].map((pod) => `${pod.pod} is ${heldText(pod) ?? 'still on the node'}`),
     ...outages.map(({ owner, text }) => `${shownName(owner)} has not come back (${text})`),
   ];
   return stopDrain(context, node, someNames(texts), causes);
