@@ -152,16 +152,12 @@ function resultLines(secrets: readonly SecretRow[], verbose: boolean): string[] 
     'not rotated': kept = [],
     ...open
   } = Object.groupBy(secrets, ({ result }) => result);
-  const named = (label: string, rows: readonly SecretRow[]): string[] =>
-    rows.length === 0 ? [] : [`${label}: ${rows.map(({ target }) => target).join(', ')}.`];
-  const results =
-    Object.keys(open).length > 0
-      ? secrets.filter((each) => !kept.includes(each)).map(row)
-      : [
-          ...(refused.length > 0 ? ['The cluster refused every old value that Ichor tried.'] : []),
-          ...named('Verified from what the nodes report', indirect),
-        ];
-  return [...results, ...named('Not rotated', kept)];
+  const names = (rows: readonly SecretRow[]): string => rows.map(({ target }) => target).join(', ');
+  const notRotated = kept.length > 0 ? [`Not rotated: ${names(kept)}.`] : [];
+  if (Object.keys(open).length > 0 || refused.length === 0)
+    return [...secrets.filter((each) => !kept.includes(each)).map(row), ...notRotated];
+  const orReported = indirect.length > 0 ? `, or reported gone by the nodes (${names(indirect)})` : '';
+  return [`Every old value is refused${orReported}.`, ...notRotated];
 }
 
 /** The fingerprints and key details, which the report has too. */

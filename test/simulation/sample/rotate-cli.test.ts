@@ -44,7 +44,7 @@ describe('ichor cluster rotate', () => {
 
     const output = exited(await cluster.ichor(`cluster rotate --only ${JOIN_TARGETS.join()} --yes`));
 
-    expect(output).toMatch(/Talos join token.* replaced\.\n.*\nThe cluster refused every old value/);
+    expect(output).toMatch(/Talos join token.* replaced\.\n.*\nEvery old value is refused/);
     expect(output).toMatch(/Not rotated: .*etcd,/);
     expect(effects(cluster, /^apply-/).map(({ machine }) => machine)).toEqual(['cp1', 'w1', 'w2', 'cp2', 'cp3']);
     await expectNewJoinSecrets(cluster);
@@ -179,7 +179,7 @@ describe('a rotation of the service-account key before Talos 1.14', () => {
     );
     const output = exited(await cluster.ichor(rotate));
 
-    expect(output).toMatch(/service-account key.* replaced\.\n.*\nThe cluster refused every old value/);
+    expect(output).toMatch(/service-account key.* replaced\.\n.*\nEvery old value is refused/);
     expect(effects(cluster, /^apply-/)).toHaveLength(4);
     const { bundle } = await openBundle(Buffer.from(cluster.read('secrets.yaml')), { path: 'secrets.yaml' });
     expect(bundle.serviceAccount.fingerprint).not.toBe(mint.bundle().bundle.serviceAccount.fingerprint);
