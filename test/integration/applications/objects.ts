@@ -31,6 +31,9 @@ export async function createObjects(world: Api, real: Api): Promise<void> {
     await real.send('POST', VOLUMES, { metadata: { name: spec.volumeName }, spec: volume });
     await real.send('POST', CLAIMS, { metadata: claimRef, spec: { ...CLAIM, ...spec } });
   }
+  // A pod that the scheduler meets before its claim is bound may wait minutes for another try.
+  const unbound = async () => (await real.list(CLAIMS)).filter((claim) => Object(claim).status.phase !== 'Bound');
+  await expect.poll(unbound).toEqual([]);
   for (const { metadata, spec } of await world.list<WithSpec>(BUDGETS))
     await real.send('POST', BUDGETS, { metadata: { name: metadata.name }, spec });
   for (const plural of ['deployments', 'statefulsets', 'daemonsets']) {

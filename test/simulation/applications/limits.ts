@@ -76,6 +76,22 @@ const PINS: Readonly<Record<string, Pin>> = {
       return message.includes(' is CutOff') && ends.some((end) => applies.some((at) => Math.abs(at - end) <= 120));
     },
   },
+  'a client with short watches stops by itself minutes before the switch': {
+    scenario: plainScenarioOf(20_118),
+    rules: ['W3 a healthy workload raises no alarm'],
+    when(failure) {
+      const [{ name, containers }] = failure.apps;
+      const [switchAt] = timesOf(failure, 'entering Issuing');
+      const ends = timesOf(failure, ` ${name}-\\S+ the watch .* is done$`);
+      return (
+        failure.message.includes(' is CutOff') &&
+        containers
+          .flat()
+          .some(({ calls, every, endsAt }) => calls === 'watch' && every === 60 && endsAt !== undefined) &&
+        ends.some((end) => end < switchAt && switchAt - end <= 300)
+      );
+    },
+  },
   'an old crash loop looks ready in a new pod': {
     scenario: plainScenarioOf(3042),
     rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
