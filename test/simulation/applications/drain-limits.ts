@@ -43,6 +43,15 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
     when: ({ scenario, message }) =>
       scenario.flags.includes('--compromised') && message.endsWith('uncordoning it, because its drain has stopped'),
   },
+  // The simulator's CoreDNS fits only on control planes, and its pods do not say so.
+  "the owner's cordon keeps out a pod that has no room elsewhere": {
+    scenario: reboots('1+1', [{}], { cordoned: 'cp1' }),
+    rules: ['W4 a healthy workload blocks nothing'],
+    when: (failure) =>
+      told(failure, 'already cordoned; draining it') &&
+      !told(failure, 'the owner uncordons') &&
+      /come back: .*coredns-\d+ cannot be scheduled/.test(failure.message),
+  },
   'a workload loses its other replicas after the plan': {
     scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),
     rules: [PLAN],

@@ -90,8 +90,8 @@ export async function createTerminal(
     function info(kind: string, { stage, reason, message = '' }: Record<string, string> = {}): void {
       if (stage === undefined) return;
       onStage(stage, printed.stderr + printed.stdout);
-      // A countdown is no news.
-      const gist = `${stage} ${message.replaceAll(/\d+ (s|min)\b ?/g, '')}`;
+      // A countdown is no news, and neither is the name of a CoreDNS pod, which the simulator replaces while it pends.
+      const gist = `${stage} ${message.replaceAll(/\d+ (s|min)\b ?|coredns-\d+/g, '')}`;
       if (gist !== last) {
         site.tell(`ichor, ${stage}: ${kind}: ${message}`);
         [changedAt, blockedAt, last] = [clock.now(), Infinity, gist];

@@ -76,6 +76,8 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
     stopping(pod, cause) {
       const { app, node } = pod;
       if (!isServing(pod) || isLeakResponse(scene) || !(cause === 'reboot' || isCordoned(node))) return;
+      // A skip accepts that the owner's own cordon keeps the pod down.
+      if (isSkipped(scene, app) && isWithdrawn(scene, node)) return;
       const canMove = nodesThatFit(world, pod).some((name) => name !== node && !isWithdrawn(scene, name));
       if (!canMove) drained.set(app, drained.get(app) ?? 0);
       else if (servingCount(app) === 1) moving.set(app, 0);
