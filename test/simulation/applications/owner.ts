@@ -93,6 +93,8 @@ async function abort(session: Session): Promise<void> {
     const result = await terminal.run('operation abort --yes');
     if (result.code === 0) break;
     if (result.code !== EXIT_CODES.detached.code) return fail('W4 the abort runs', lastWords(result));
+    // Ctrl-C can come just as the rollback ends.
+    if ((await terminal.run('operation get')).code !== 0) break;
     if (!(await unblock(session, await readOperation(session)))) return;
   }
   scene.typed.length = scenario.flags.split(' ').length;
