@@ -415,10 +415,10 @@ describe('for randomly generated cluster states during a CA rotation', () => {
     });
   });
 
-  it('a started rotation sends no request if the rotation record is missing', () => {
+  it('a started rotation only removes its cordon if the rotation record is missing', () => {
     always(({ each, decision }) => {
       if (each.store.material !== undefined || ['Pending', 'Done'].includes(each.operation.status.stage)) return;
-      expect(['update-status', 'abandon', undefined]).toContain(effectOf(decision)?.kind);
+      expect(['update-status', 'uncordon', 'abandon', undefined]).toContain(effectOf(decision)?.kind);
     });
   });
 });

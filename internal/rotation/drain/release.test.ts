@@ -106,3 +106,12 @@ it('an evacuation that an exit ends before the cordon counts as an attempt', () 
   const status = { drainStartedAt: undefined, drainAttempts: [{ machine: 'cp1', count: 1, generation: 1 }] };
   expect(exit(drained({ except: { cp1: {} }, status })).mark.drainAttempts).toMatchObject([{ count: 2 }]);
 });
+
+it.each([
+  [29, {}, []],
+  [30, {}, ['readmit', 'uncordon']],
+  [30, { downForReboot: undefined }, []],
+])('a wait of %d s for another node ends a drain only if pods are down: %o', (seconds, status, effects) => {
+  const waits = [{ cause: 'MachineUnknown cp3', until: ago(seconds - 180) }];
+  expect(effectsOf({ ...OTHER_DOWN, status: { ...status, waits } }).effects).toEqual(effects);
+});

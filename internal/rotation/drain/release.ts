@@ -22,6 +22,9 @@ import { withAttempt } from './attempts.ts';
 
 const REASON = 'DrainingControlPlane';
 
+/** How long evicted pods stay down while Ichor waits for another node, whose replicas may be down too. */
+const OTHER_NODE_MS = 30_000;
+
 /** The reasons of the steps that lead to a node's reboot. */
 const PREPARING: ReadonlySet<Reason> = new Set(['EvacuatingStorage', 'CordoningControlPlane', REASON, 'RebootingEtcd']);
 
@@ -68,7 +71,8 @@ function releaseStep(
   ending: Ending | undefined,
 ): Decision | undefined {
   const { name, node, role } = machine;
-  const { etcdRebooting, drainStall } = context.status;
+  const { etcdRebooting, drainStall, inFlight } = context.status;
+  if (inFlight.some((call) => mayStillLand(context, call))) return undefined;
   if (!node.known || mayStillReboot(context, machine)) return undefined;
   if (drainStall?.machine === name && drainStall.releasedAt === undefined) {
     const message = `${name}: ${isCordonedByUs(machine) ? 'uncordoning' : 'releasing'} it, because its drain has stopped`;
@@ -90,9 +94,7 @@ function releaseStep(
 }
 
 function mayStillReboot(context: Context, { name, talos, node }: MachineObservation): boolean {
-  const { etcdRebooting, etcdRebootBootID, etcdRestartedAt, inFlight } = context.status;
-  if (inFlight.some((each) => each.machine === name && each.call === 'reboot' && mayStillLand(context, each)))
-    return true;
+  const { etcdRebooting, etcdRebootBootID, etcdRestartedAt } = context.status;
   // A reboot begins by stopping the kubelet. If that has not happened by the deadline, the request was lost.
   const isOverdue = etcdRestartedAt && settledSince(context, etcdRestartedAt) > context.settings.rebootDeadlineMs;
   if (isOverdue && talos.known && talos.value.kubelet.healthy) return false;
@@ -113,7 +115,18 @@ function whyDrainStops(
   if (ending !== 'abort' && operation.spec.paused) return 'the operation was paused';
   // Before the cordon, a readmission would only undo the hook's work.
   const hasBegun = isCordonedByUs(machine) || hasCordoned(context.status);
-  return hasBegun && !isUrgent(operation) ? blockOf(context, decision) : undefined;
+  if (!hasBegun || isUrgent(operation)) return undefined;
+  return keepsPodsDown(context, machine, decision) ? decision.message : blockOf(context, decision);
+}
+
+function keepsPodsDown(
+  { observation, settings, status }: Context,
+  { name }: MachineObservation,
+  wait: Decision,
+): boolean {
+  if (wait.kind !== 'wait' || wait.limit === undefined || !wait.watch?.some((each) => each !== name)) return false;
+  const since = Date.parse(wait.limit.until) - settings.graceMs;
+  return status.downForReboot !== undefined && observation.now - since >= OTHER_NODE_MS;
 }
 
 /** What blocks the operation. A call that keeps failing counts, and so does a long wait for anything but the drain. */
