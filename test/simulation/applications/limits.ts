@@ -12,9 +12,9 @@ const containerOf = ({ apps, message }: Finding): readonly ClientSpec[] =>
 const losesLogAtSwitch = (failure: Finding): boolean =>
   failure.scenario.mishap?.stage === 'Issuing' && told(failure, 'mishap: rollover');
 
-/** Whether a drain evicted a pod of this application before the owner aborted. */
-const wasEvictedBeforeAbort = (failure: Finding, name: string): boolean =>
-  timesOf(failure, ` ${name}-.* stops: eviction`)[0] <= timesOf(failure, '[$] ichor operation abort')[0];
+/** Whether a drain or a reboot stopped a pod of this application before the owner aborted. */
+const wasStoppedBeforeAbort = (failure: Finding, name: string): boolean =>
+  timesOf(failure, ` ${name}-.* stops: (eviction|reboot)`)[0] <= timesOf(failure, '[$] ichor operation abort')[0];
 
 /** Whether the client in the message polls in a container where only some pollers reread a file. */
 function isBesidePollerThatWorks(failure: Finding): boolean {
@@ -161,7 +161,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     rules: ['W4 a healthy workload blocks nothing'],
     when: (failure) =>
       failure.message.includes('would take the majority') &&
-      failure.apps.some(({ name }) => wasEvictedBeforeAbort(failure, name)),
+      failure.apps.some(({ name }) => wasStoppedBeforeAbort(failure, name)),
   },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
@@ -173,7 +173,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     rules: ['W3 a workload that is down raises an alarm'],
     when: (failure) =>
       failure.message.endsWith('is not listed') &&
-      wasEvictedBeforeAbort(failure, failure.apps[0].name) &&
+      wasStoppedBeforeAbort(failure, failure.apps[0].name) &&
       timesOf(failure, 'mishap: (no-return|crash|replica-fails)')[0] <=
         timesOf(failure, '[$] ichor operation abort')[0],
   },
