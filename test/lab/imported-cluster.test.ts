@@ -62,7 +62,7 @@ describeReal('a cluster imported from Terraform', { loopback: true }, () => {
     const exported = await sh(
       suggested(summary.slice(summary.indexOf('The Terraform state')), 'cluster bundle-export'),
     );
-    await sh(exported.slice(exported.indexOf('# Run this')));
+    await sh(exported.slice(exported.indexOf('# Run this'), exported.indexOf('warning: the keys went')));
     const [resource, file] = [
       'module.talos.talos_machine_secrets.this["prod"]',
       /^Exported to (.*) \(/m.exec(exported)[1],
