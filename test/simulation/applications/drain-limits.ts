@@ -1,5 +1,6 @@
 import { during, reboots } from './builders.ts';
 import { type Pin, timesOf, told } from './pin.ts';
+import { scenarioOf } from './scenario.ts';
 
 const PLAN = 'W1 the plan names an unavoidable outage';
 const TIED = 'W5 a tied pod is down for about the reboot';
@@ -51,6 +52,14 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
       told(failure, 'already cordoned; draining it') &&
       !told(failure, 'the owner uncordons') &&
       /come back: .*coredns-\d+ cannot be scheduled/.test(failure.message),
+  },
+  'a worker that has lost power keeps the pods of a StatefulSet': {
+    scenario: scenarioOf(20_226),
+    rules: ['W4 a block names its cause', 'W4 a healthy workload blocks nothing'],
+    when: (failure) =>
+      told(failure, ' w\\d loses power') &&
+      !told(failure, 'has power again') &&
+      /come back: .*it has no new pod/.test(failure.message),
   },
   'a workload loses its other replicas after the plan': {
     scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),

@@ -92,6 +92,13 @@ const PINS: Readonly<Record<string, Pin>> = {
       );
     },
   },
+  'one of two pollers that were cut off recovers': {
+    scenario: plainScenarioOf(20_234),
+    rules: ['W3 an alarm stays'],
+    when: (failure) =>
+      / is Unknown: .*it has stopped polling/.test(failure.message) &&
+      told(failure, ` ${failure.apps[0].name}-.* the poll .* regains the API`),
+  },
   'an old crash loop looks ready in a new pod': {
     scenario: plainScenarioOf(3042),
     rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
