@@ -21,7 +21,7 @@ describe('the model of the rolling reboot protocol', () => {
 
     const { states, steps, done, blocked } = explore({ shape: one.shape, rules: RULES }, one.left);
 
-    expect({ states, steps, done, blocked }).toEqual({ states: 57_063, steps: 266_952, done: 58, blocked: 0 });
+    expect({ states, steps, done, blocked }).toEqual({ states: 74_808, steps: 371_961, done: 58, blocked: 0 });
   });
 });
 
