@@ -3,15 +3,22 @@ import { type Pin, timesOf, told } from './pin.ts';
 import { scenarioOf } from './scenario.ts';
 
 const PLAN = 'W1 the plan names an unavoidable outage';
+const MOVES = 'W5 a pod that moves is down for about its start';
 const TIED = 'W5 a tied pod is down for about the reboot';
 
 /** The known limits of drains that meet an obstacle. */
 export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
   'a pod finds no room early in a long drain': {
-    scenario: reboots('1+1', [{ placement: 'large' }, { placement: 'pinned', stop: 360, graceSeconds: 600 }]),
-    rules: [TIED],
+    scenario: reboots('1+1', [
+      { placement: 'large' },
+      { needs: 'alder' },
+      { placement: 'pinned', stop: 360, graceSeconds: 600 },
+    ]),
+    rules: [TIED, MOVES],
     when(failure) {
-      const [{ name, placement }] = failure.apps;
+      const [own] = failure.apps;
+      const roomless = failure.rule === TIED ? own : failure.scenario.apps.find(({ name }) => name === own.needs);
+      const { name, placement } = roomless ?? {};
       const learnedAt = timesOf(failure, `no other node can run .*/${name}\\b`).at(-1);
       return placement === 'large' && learnedAt >= timesOf(failure, 'cordoning it before').at(-1);
     },
@@ -46,12 +53,33 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
   },
   // The simulator's CoreDNS fits only on control planes, and its pods do not say so.
   "the owner's cordon keeps out a pod that has no room elsewhere": {
-    scenario: reboots('1+1', [{}], { cordoned: 'cp1' }),
-    rules: ['W4 a healthy workload blocks nothing'],
+    scenario: reboots('1+1', [{ placement: 'large' }], { cordoned: 'cp1' }),
+    rules: [TIED, 'W4 a healthy workload blocks nothing', 'W5 a block leaves nothing down for a cordon'],
     when: (failure) =>
       told(failure, 'already cordoned; draining it') &&
       !told(failure, 'the owner uncordons') &&
-      /come back: .*coredns-\d+ cannot be scheduled/.test(failure.message),
+      (failure.rule.startsWith('W5')
+        ? failure.apps[0]?.placement === 'large'
+        : /come back: .*coredns-\d+ cannot be scheduled/.test(failure.message)),
+  },
+  'a kill loses the request for a reboot': {
+    scenario: reboots('3+0', [{ placement: 'pinned' }], during('drain', 'kill', 5, { stage: 'Dropping' })),
+    rules: [TIED],
+    when: (failure) => timesOf(failure, 'to reboot was lost').at(-1) >= timesOf(failure, 'cordoning it before').at(-1),
+  },
+  "a webhook's refusal hides a budget that allows no eviction": {
+    scenario: reboots('1+1', [{ placement: 'pinned', budget: { minAvailable: 1 }, webhook: { code: 400 } }]),
+    rules: ['W4 no drain begins that cannot end'],
+    when: (failure) =>
+      failure.apps.some(
+        ({ name, budget, webhook }) => budget && webhook && told(failure, `${name}-\\S+ is held by the API server`),
+      ),
+  },
+  'a restart takes the last ready pod of a DaemonSet whose crash loop looked ready in the plan': {
+    scenario: scenarioOf(20_245),
+    rules: [PLAN],
+    when: ({ apps: [{ kind, past }], message }) =>
+      kind === 'DaemonSet' && past === 'crash-loop' && /^the eviction .* leaves 0 of/.test(message),
   },
   'a worker that has lost power keeps the pods of a StatefulSet': {
     scenario: scenarioOf(20_226),
