@@ -40,6 +40,8 @@ export interface BundleCache {
 
 /** What is needed to read and write a directory's bundle, rotation record and previous bundle. */
 export interface BundleFiles extends WriteMeans {
+  /** Set for a cluster directory, which keeps a copy of new keys until they are exported. The controller has its own. */
+  readonly keepsCopy?: boolean;
   readonly directory: string;
   /** The bundle's file name. Default: `secrets.yaml`. */
   readonly bundleName?: string;
@@ -144,11 +146,11 @@ export async function replaceBundleFile(
     join(at.directory, `secrets.previous-${shortName(document.bundle)}.yaml`),
     await document.write(),
   );
-  await writeCopy(at, next.bundle, replaced);
+  if (at.keepsCopy) await writeCopy(at, next.bundle, replaced);
   await replaceUserFile(at, path, replaced);
   // The secrets of the earlier copy are now in the new one, or in the previous bundle until they are out of use.
   const earlier = copyPath(at.directory, document.bundle);
-  if (earlier !== copyPath(at.directory, next.bundle)) await removeFile(at.files, earlier);
+  if (at.keepsCopy && earlier !== copyPath(at.directory, next.bundle)) await removeFile(at.files, earlier);
 }
 
 /** Rewrites the bundle file without the files that an export embedded in it. The caller must store those first. */

@@ -158,7 +158,16 @@ class DirectoryStore implements EmbeddedStore {
     this.#keepOutOfGit = async (...paths) => {
       if (options.files === undefined) await keepOutOfGit(directory, storeGitRules(directory, found, paths));
     };
-    this.#bundles = { files, uniqueName, directory, bundleName, credentials, open, cache };
+    this.#bundles = {
+      keepsCopy: true,
+      files,
+      uniqueName,
+      directory,
+      bundleName,
+      credentials,
+      open,
+      cache,
+    };
     const stored = createDocumentFiles(this.#bundles);
     this.#documentFiles = {
       ...stored,

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
@@ -129,6 +129,8 @@ it('ichor cluster credentials does not overwrite a working talosconfig if the Ta
   exited(await cluster.run('cluster rotate --only talos --yes --follow --settle 1s'));
   const talosconfig = cluster.read('talosconfig');
   writeFileSync(join(cluster.path, 'secrets.yaml'), bundle);
+  // With its copy of the new keys, the command would restore the bundle.
+  for (const copy of globSync(join(cluster.path, 'documents/unexported.*'))) rmSync(copy);
 
   exited(await cluster.run('cluster credentials'), 'refused');
 
