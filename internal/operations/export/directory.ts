@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { isRepair } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { trackedByGit } from '../../../pkg/files/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import type { Attachments } from '../../store/attachments.ts';
 import { EXPORT_MARKER } from '../../store/directory/layout.ts';
@@ -16,6 +17,9 @@ import { readSources } from '../restore/sources.ts';
 import { outdatedWarning, pendingNotes } from './completeness.ts';
 import { type ExportOptions, exportDocument } from './export-bundle.ts';
 import { exportStore, type StoreExport } from './write-export.ts';
+
+const KEPT_FOR_GIT =
+  'git tracks this file, so a checkout could undo the export. Ichor keeps its copy of the new keys until you export to another file';
 
 interface ClusterDirectory {
   readonly store: ClusterStore;
@@ -42,8 +46,10 @@ export async function backUpDirectory(store: EmbeddedStore, options: ExportOptio
       }
       try {
         if (changedAt !== undefined) await writeMarker(store.directory, changedAt, lasting);
-        if (changedAt !== undefined || (await store.kept.copies()).length > 0)
-          await store.kept.recordExport(options.path, document);
+        const hasCopy = (await store.kept.copies()).length > 0;
+        if (hasCopy && (await trackedByGit(dirname(options.path), [basename(options.path)])).length > 0)
+          return [...notes, KEPT_FOR_GIT];
+        if (changedAt !== undefined || hasCopy) await store.kept.recordExport(options.path, document);
         return notes;
       } catch (error) {
         return [...notes, `cannot clear BundleBackupStale: ${(error as Error).message}`];

@@ -4,6 +4,7 @@ import { secretsInConfig } from '../../engine/leaks/held.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
+import { whyOutdated } from '../../store/outdated-bundle.ts';
 import { type ClusterContext, createClusterView } from '../cluster-view.ts';
 import { draftOperation } from '../operations.ts';
 import { REPAIR } from '../recovery/inspect.ts';
@@ -70,7 +71,14 @@ async function confirm(cluster: ClusterContext, source: Source): Promise<Confirm
     const expected = missing.filter(
       ({ target }) => !rotating.includes(target) && held.some((each) => each.target === target),
     );
+    // Under a KMS, two bundles can differ only in a key that no node has. That is no reason to replace a sound one.
+    if (expected.length === 0 && (await isSound(cluster.store))) break;
     if (expected.every((secret) => isAmong(held, secret))) return { ...source, config };
   }
   return 'refuted';
+}
+
+/** Whether the bundle opens, matches any rotation in progress, and is current according to the history. */
+async function isSound(store: ClusterContext['store']): Promise<boolean> {
+  return (await store.readState().catch(() => undefined)) !== undefined && !(await whyOutdated(store));
 }

@@ -50,6 +50,19 @@ describeReal('the copy of unexported keys', { programs: ['sops', 'git'] }, () =>
     await ok(CHECK);
   });
 
+  it('outlasts an export that the same checkout undoes', async () => {
+    const { sh, ok, rotate, recover, read } = await aRepository();
+    await sh(`sops encrypt -i --age ${owner.recipient} secrets.yaml; cp secrets.yaml saved.yaml; ${COMMIT}`);
+    await rotate('talos-token');
+    const current = read('secrets.yaml');
+    expect(await ok('cluster bundle-export --to saved.yaml --force')).toContain('git tracks this file');
+
+    await sh('git checkout -q .');
+    await recover();
+
+    expect(read('secrets.yaml')).toBe(current);
+  });
+
   it("is not replaced by an export's backup key in a SOPS bundle", async () => {
     const { sh, ok, rotate, recover, remember } = await aRepository();
     await sh(`sops encrypt -i --age ${owner.recipient} secrets.yaml`);

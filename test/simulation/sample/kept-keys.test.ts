@@ -183,6 +183,17 @@ describe("after a colleague's later rotation", () => {
   });
 });
 
+it('under a KMS, an earlier export does not replace the current bundle', async () => {
+  const { ok, rotate, read } = await anOwnersDirectory();
+  await rotate('etcd-encryption --kms one=unix:///@one');
+  await ok('cluster bundle-export --to saved.yaml');
+  await rotate('etcd-encryption --kms two=unix:///@two');
+  const current = read('secrets.yaml');
+
+  expect(await ok('cluster credentials')).not.toContain('Restored');
+  expect(read('secrets.yaml')).toBe(current);
+});
+
 describe('with age', async () => {
   const [owner, departed, successor] = [await aSopsUser(), await aSopsUser(), await aSopsUser()];
   const KEY = ' --identity key';
