@@ -17,7 +17,7 @@ export interface Note {
   readonly text: string;
   /** What to do about it on the command line. */
   readonly hint?: string;
-  /** Set on advice that most plans have. The CLI prints it only with `--verbose`. */
+  /** Set on advice that most plans have. The CLI prints it only with `--verbose`, unless it has a `brief` text. */
   readonly isGeneral?: true;
   /** A shorter text, which the CLI prints without `--verbose`. */
   readonly brief?: string;

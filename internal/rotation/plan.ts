@@ -150,6 +150,7 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
       ...idleOptionWarnings({ ...spec, restartWorkloads }, effects),
       {
         text: 'Do not apply saved machine configs, add nodes from them or upgrade until the rotation is complete.',
+        isGeneral: true,
         brief: 'Do not apply saved machine configs, add nodes or upgrade while this runs.',
       },
     ),

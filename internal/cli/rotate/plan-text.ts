@@ -78,7 +78,7 @@ function goal({ targets, compromised }: Plan): string {
 }
 
 function shownNotes({ notes }: Plan, ranks: readonly Rank[], verbose: boolean): Note[] {
-  return notes.filter(({ rank, isGeneral }) => ranks.includes(rank) && (verbose || !isGeneral));
+  return notes.filter(({ rank, isGeneral, brief }) => ranks.includes(rank) && (verbose || !isGeneral || brief));
 }
 
 /** The sections that `--verbose` adds. */
