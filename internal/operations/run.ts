@@ -68,9 +68,17 @@ export async function driveOperation(options: DriveOptions, name: string): Promi
   }
 
   async function run(): Promise<RunEnd> {
-    await claim.start();
     const look = (each: Reconciled): Promise<boolean> => record(each).then(() => onLook?.(each) ?? false);
-    return runOperation({ engine, clock, name, signal, onLook: look });
+    try {
+      await claim.start();
+      return await runOperation({ engine, clock, name, signal, onLook: look });
+    } catch (error) {
+      // The signal interrupted a wait inside `onLook`.
+      if (signal.aborted) return 'detached';
+      throw error;
+    } finally {
+      await release().catch(warn);
+    }
   }
 
   /** Readmits and uncordons the node that the run leaves behind. Like any effect, that needs the lock and the claim. */
@@ -92,10 +100,7 @@ export async function driveOperation(options: DriveOptions, name: string): Promi
   }
 
   try {
-    const end = await run()
-      // The signal may interrupt a wait inside `onLook`.
-      .catch((error: unknown) => (signal.aborted ? ('detached' as const) : Promise.reject(error)))
-      .finally(() => release().catch(warn));
+    const end = await run();
     return { end, operation: last?.operation, observation: last?.observation };
   } finally {
     engine.close();
