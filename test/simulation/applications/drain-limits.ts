@@ -89,6 +89,17 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
       !told(failure, 'has power again') &&
       /come back: .*it has no new pod/.test(failure.message),
   },
+  'a worker loses power with a replica, and the rotation after an abort counts the rest': {
+    scenario: scenarioOf(270_010_003),
+    rules: ['W4 a healthy workload blocks nothing', 'W2 working means ready'],
+    when(failure) {
+      const isOff = told(failure, ' w\\d loses power') && !told(failure, 'has power again');
+      if (failure.rule.startsWith('W4'))
+        return isOff && /come back: kube-system\/DaemonSet\/kube-proxy \([^)]*\)$/.test(failure.message);
+      const [lostAt] = timesOf(failure, ` ${failure.apps[0].name}-\\S+ on w\\d stops: power loss`);
+      return lostAt < timesOf(failure, 'ichor operation abort').at(-1);
+    },
+  },
   'a workload loses its other replicas after the plan': {
     scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),
     rules: [PLAN],

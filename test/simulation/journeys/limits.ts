@@ -50,6 +50,22 @@ export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey
       isReckless: true,
     },
   },
+  // Fails because no operation starts until that API server is ready. The rotation record keeps the new key.
+  'git removes the operation just after the only control plane got a new encryption config': {
+    meets: (failure) =>
+      failure.text.endsWith('keyrotation.yaml holds an unfinished rotation that has no operation') &&
+      took(failure, 'rotate', 'revert-tracked') &&
+      /Next: .*has not loaded the current encryption config/.test(failure.story.at(-1) ?? ''),
+    journey: {
+      seed: 270_010_015,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 1, laterMs: 10_000 }, triesFirst: false },
+        { do: 'revert-tracked', back: 1 },
+      ],
+      isFrugal: false,
+    },
+  },
   // Fails because only the owner can say whose CA that is, so the status names an option and no command.
   "leaked secrets remain, and the nodes trust a CA of the owner's": {
     meets: (failure) =>
