@@ -1,12 +1,11 @@
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { digestOf } from '../../internal/engine/index.ts';
-import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
 import { talosCluster } from '../talos/cluster.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { expectHealthy, expectOldRefused, expectValidConfigurations, takeBefore } from './end-state.ts';
 import { startIchor } from './ichor-process.ts';
+import { applyStaleConfig } from './stale-config.ts';
 
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
@@ -22,19 +21,13 @@ describeReal('ichor config apply on a 1+1 cluster', NEEDS, () => {
       const started = startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path });
       return `exit ${await started.ended}\n${started.output()}`;
     };
-    await using stale = await folderOf({ cp1: await configOf('cp1'), w1: await configOf('w1') });
+    const stale = { cp1: await configOf('cp1'), w1: await configOf('w1') };
     expect(await ichor('cluster rotate-ca --yes --follow --settle 5s')).toMatch(/^exit 0/);
     await directory.handBack();
     const rotated = await digests();
 
-    for (const name of ['cp1', 'w1']) {
-      const applied = await cluster.talosctl(
-        ['apply-config', '--mode', 'no-reboot', '--file', join(stale.path, name)],
-        {
-          node: cluster.machine(name).address,
-        },
-      );
-      expect(applied.code, applied.stderr).toBe(0);
+    for (const [name, config] of Object.entries(stale)) {
+      await applyStaleConfig(cluster, name, { config, kubeconfig: before.kubeconfig });
       await expect
         .poll(() => ichor('cluster status --check'), { timeout: 120_000, interval: 2_000 })
         .toMatch(/^exit 11\n.*, kubernetes: uses the retired CA/s);

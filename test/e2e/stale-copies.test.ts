@@ -12,6 +12,7 @@ import { operatorDirectory } from './cluster-directory.ts';
 import { expectHealthy } from './end-state.ts';
 import { startIchor } from './ichor-process.ts';
 import { tryLeakedSecrets, workingSecrets } from './leak-check.ts';
+import { applyStaleConfig } from './stale-config.ts';
 
 const TARGETS = ['kubernetes', 'talos-token', 'bootstrap-token', 'cluster-identity'];
 const ROTATE = `cluster rotate --only ${TARGETS.join()} --yes --settle 5s`;
@@ -22,7 +23,8 @@ describeReal('stale copies of a cluster directory (1+1 nodes)', { tools: RIG_TOO
     await using directory = await operatorDirectory(cluster);
     const configOf = async (name) => String(await cluster.machine(name).readFile('/system/state/config.yaml'));
     const digests = async () => [await configOf('cp1'), await configOf('w1')].map(digestOf);
-    await using saved = await folderOf({ 'cp1.yaml': await configOf('cp1') });
+    await using saved = await folderOf({});
+    const stale = { config: await configOf('cp1'), kubeconfig: await readFile(cluster.kubeconfigFile, 'utf8') };
     const oldBundle = await readFile(cluster.secretsFile, 'utf8');
     const stillWorking = async () =>
       workingSecrets(await tryLeakedSecrets(cluster, oldBundle)).filter((secret) => TARGETS.includes(secret));
@@ -61,9 +63,7 @@ describeReal('stale copies of a cluster directory (1+1 nodes)', { tools: RIG_TOO
     expect(await digests()).toEqual(rotated);
     expect(await stillWorking()).toEqual([]);
 
-    const apply = ['apply-config', '--mode', 'no-reboot', '--file', join(saved.path, 'cp1.yaml')];
-    const applied = await cluster.talosctl(apply, { node: cluster.machine('cp1').address });
-    expect(applied.code, applied.stderr).toBe(0);
+    await applyStaleConfig(cluster, 'cp1', stale);
     await expect
       .poll(() => ichor('cluster status --check', 'check-failed'), { timeout: 120_000, interval: 5_000 })
       .toMatch(/kubernetes: uses the retired CA.*ichor config apply/s);
