@@ -1,17 +1,20 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { caOf } from '../../pkg/bundle/index.ts';
 import { describeReal } from '../support/real.ts';
+import { succeeded } from '../talos/clients.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { joinWorker } from '../talos/join-worker.ts';
 import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { BUSY_ATTEMPT_MS, startTraffic } from '../talos/traffic.ts';
-import { createSecrets, deployWorkloads, type Workloads } from '../talos/workloads.ts';
-import { countInCluster } from '../talos/workloads-clients.ts';
+import { waitFor } from '../talos/wait.ts';
+import { CLIENT_PORTS, createSecrets, deployWorkloads, type Workloads } from '../talos/workloads.ts';
+import { countInCluster, fetchOnWorker } from '../talos/workloads-clients.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
-import { expectHealthy } from './end-state.ts';
+import { bundleIn, expectHealthy } from './end-state.ts';
 import { readAudit, startIchor, untilAudit } from './ichor-process.ts';
 import { credentialsIn } from './kubeconfig-credentials.ts';
 import { leak } from './leak.ts';
@@ -35,6 +38,9 @@ describeReal('ichor cluster rotate --all --compromised', { tools: RIG_TOOLS, roo
   let workloads: Workloads;
   let leaked: Awaited<ReturnType<typeof leak>>;
   let backup: string;
+
+  const kubectl = async (line: string) => succeeded(line, await cluster.kubectl(line.split(' ')));
+  const list = async (what: string) => JSON.parse(await kubectl(`get ${what} -o=json`)).items;
 
   function start(line) {
     const ichor = startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path, echo: true });
@@ -110,6 +116,36 @@ describeReal('ichor cluster rotate --all --compromised', { tools: RIG_TOOLS, roo
 
   it('leaves no pod that trusts the old Kubernetes CA', async () => {
     expect((await workloads.client('once')).caFingerprints).toHaveLength(1);
+    const roots = await list('configmaps -A --field-selector=metadata.name=kube-root-ca.crt');
+    const { pem } = caOf(await bundleIn(directory.path), 'kubernetes').certificate;
+    expect(new Set(roots.map(({ data }) => data['ca.crt']))).toEqual(new Set([pem]));
+    expect(await kubectl('get validatingadmissionpolicies,validatingadmissionpolicybindings -o=name')).not.toContain(
+      'ichor',
+    );
+  });
+
+  it('restarts kube-proxy first, and leaves it serving a new Service', async () => {
+    const first = readAudit(directory.path).find(({ effect }) => effect === 'restart-workload');
+    expect(first).toMatchObject({ stage: 'Accepting', message: expect.stringContaining('DaemonSet/kube-proxy') });
+
+    const expose = `expose deployment/client-once --port=80 --target-port=${CLIENT_PORTS.once}`;
+    const address = await kubectl(`-n ${workloads.namespace} ${expose} -o=jsonpath={.spec.clusterIP}`);
+
+    await waitFor('the new Service', 120_000, async () =>
+      (await fetchOnWorker(cluster, `http://${address}/stats`)).includes('"once"'),
+    );
+    expect(await workloads.pings('once')).toBe(true);
+  });
+
+  it('records Kubernetes events for each node and for the stages', async () => {
+    const events = await list('events -n default');
+    const about = (name: string) => events.filter(({ involvedObject }) => involvedObject.name === name);
+    const doneTo = (name: string) => about(name).map(({ action }) => action);
+
+    for (const { name } of cluster.controlPlanes)
+      expect(doneTo(name)).toEqual(expect.arrayContaining(['ApplyConfig', 'Cordon', 'Reboot', 'Uncordon']));
+    expect(doneTo('w1')).toContain('ApplyConfig');
+    expect(about('kube-system').map(({ message }) => message)).toContainEqual(expect.stringContaining('in Dropping'));
   });
 
   it('still decrypts a backup from before the rotation', async () => {

@@ -215,6 +215,7 @@ describeReal(
     it('rotates everything with one command, through the load balancer', () => {
       expect(code, printed.slice(-2_000)).toBe(0);
       expect(printed).toContain('No direct route to kube-apiserver on cp1, cp2, cp3');
+      expect(printed).toMatch(/verified indirectly, from what the nodes report: [^.]*apid of w1[^.]*trustd of cp1/);
     });
 
     it('is never blocked', () => {
