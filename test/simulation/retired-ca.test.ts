@@ -11,7 +11,7 @@ it('if a node on a retired Talos CA blocks a repair in the controller, the CLI c
   using home = aFolder();
   const world = await createCluster(1, { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' });
   const witness = createWitness(world);
-  await using terminal = await createTerminal(witness, home.path, 'controller');
+  await using terminal = await createTerminal(witness, home.path, { store: 'controller' });
   await terminal.importAgain();
   const old = world.find('cp1').config;
   await terminal.run('cluster rotate --only talos', { isOwn: true });
