@@ -37,6 +37,7 @@ describeReal('Ichor on a 3+1 cluster with Talos 1.13', { tools: RIG_TOOLS, root:
     expect({ failures, lostWrites }).toEqual({ failures: [], lostWrites: 0 });
     expect(clients).toMatchObject({ once: { isWorking: true }, reload: { isWorking: true } });
     await expectHealthy(cluster);
+    return { clients, restarts: result.audit.filter(({ effect }) => effect === 'restart-workload') };
   }
 
   beforeAll(async () => {
@@ -63,8 +64,14 @@ describeReal('Ichor on a 3+1 cluster with Talos 1.13', { tools: RIG_TOOLS, root:
   });
 
   it('replaces the four CAs and the three join secrets without a failed request', async () => {
-    await rotate(`--only ${SEVEN} --restart-workloads`);
+    const { clients, restarts } = await rotate(`--only ${SEVEN} --restart-workloads`);
 
+    for (const client of Object.values(clients)) {
+      expect(client).toMatchObject({ certificateErrors: 0, processes: 2 });
+      expect(client.requests).toBeGreaterThan(500);
+    }
+    expect(restarts[0].message).toContain('kube-system/DaemonSet/kube-proxy');
+    expect(new Set(restarts.map(({ stage }) => stage))).toEqual(new Set(['Accepting']));
     expect(await stillWorking()).toEqual(['etcd-encryption', 'service-account']);
   }, 3_000_000);
 
