@@ -73,8 +73,11 @@ describeReal('Ichor on a 3+1 cluster with a virtual IP, CoreDNS, metrics-server 
   it('repairs a control plane after its pre-rotation config is applied again', async () => {
     const rotated = await configOfCp2();
     await using files = await folderOf({ staleConfig });
+    const readyz = ['--server', `https://${cluster.machine('cp2').address}:6443`, 'get', '--raw', '/readyz'];
+    const isReady = async () => (await cluster.kubectl(readyz)).stdout === 'ok';
+    expect(await isReady()).toBe(true);
     await onCp2(`apply-config --mode no-reboot -f ${files.path}/staleConfig`);
-    await sleep(30_000);
+    await waitFor('the old config to break the API server', 300_000, async () => !(await isReady()), 1_000);
 
     const ichor = start('config apply --yes --trust-retired-ca');
 

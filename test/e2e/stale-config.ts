@@ -20,12 +20,13 @@ export async function applyStaleConfig(cluster: TalosCluster, name: string, stal
   await using files = await folderOf({ ...stale });
   const leader = async (...args: string[]): Promise<string> =>
     succeeded('get the leader', await cluster.kubectl([...args, ...LEADER]));
-  const before = await leader();
+  const isControlPlane = cluster.controlPlanes.some((plane) => plane.name === name);
+  const before = isControlPlane ? await leader() : undefined;
 
   const apply = ['apply-config', '--mode', 'no-reboot', '--file', join(files.path, 'config')];
   succeeded('apply the old config', await cluster.talosctl(apply, { node: cluster.machine(name).address }));
 
-  if (!cluster.controlPlanes.some((plane) => plane.name === name)) return;
+  if (!isControlPlane) return;
   const hasNewLeader = async (): Promise<boolean> =>
     ![before, ''].includes(await leader('--kubeconfig', join(files.path, 'kubeconfig')));
   await waitFor('a controller manager with the old config to lead', 300_000, hasNewLeader, 1_000);
