@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sayOnStderr } from '../support/clock-lines.ts';
 import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
-import { clusterWithAddOns, hasNodeMetrics, resolvesService } from '../talos/add-ons.ts';
+import { clusterWithAddOns, hasNodeMetrics, nodesWithMetrics, resolvesService } from '../talos/add-ons.ts';
 import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
@@ -12,7 +12,7 @@ import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
 import { expectHealthy } from './end-state.ts';
-import { readAudit, startIchor } from './ichor-process.ts';
+import { readAudit, startIchor, untilAudit } from './ichor-process.ts';
 import { leak } from './leak.ts';
 
 const NEEDS = { tools: RIG_TOOLS, root: true, linux: true };
@@ -28,6 +28,25 @@ describeReal('Ichor on a 3+1 cluster with a virtual IP, CoreDNS, metrics-server 
     succeeded(line, await cluster.talosctl(line.split(' '), { node: cluster.machine('cp2').address }));
   const configOfCp2 = async () => `${(await onCp2('get machineconfig v1alpha1 -o jsonpath={.spec}')).trimEnd()}\n`;
 
+  /**
+   * Rotates all secrets, and interrupts Ichor at the end of Issuing until every node has metrics. That stage restarts
+   * each kubelet, and can be over before metrics-server has scraped them all again.
+   */
+  async function rotate(kubeconfig) {
+    const line = 'cluster rotate --all --yes --follow --restart-workloads --purge-history';
+    const first = start(line);
+    const endsIssuing = ({ stage, effect }) => stage === 'Issuing' && effect === 'enter-stage';
+    await untilAudit(directory.path, first, 0, endsIssuing);
+    first.kill9();
+    expect(await first.ended, first.output()).toBe(137);
+    await waitFor('node metrics with the Issuing configs', 120_000, () => hasNodeMetrics(cluster, kubeconfig), 2_000);
+
+    const second = start(line);
+    const code = await second.ended;
+    sayOnStderr(first.output() + second.output());
+    expect(code).toBe(0);
+  }
+
   beforeAll(async () => {
     stack.use(await lockThreeControlPlanes('rotating with add-ons'));
     const options = { controlPlanes: 3, workers: 1, name: 'addons', virtualIp: true, hidesState: true };
@@ -42,28 +61,32 @@ describeReal('Ichor on a 3+1 cluster with a virtual IP, CoreDNS, metrics-server 
     const leaked = await leak(cluster);
     const kubeconfig = join(directory.path, 'kubeconfig');
 
-    const ichor = start('cluster rotate --all --yes --follow --restart-workloads --purge-history');
-    async function sample(works) {
+    let isRotating = true;
+    async function sample(read) {
       const samples = [];
-      while (ichor.child.exitCode === null && ichor.child.signalCode === null) {
-        samples.push({ stage: readAudit(directory.path).at(-1)?.stage, works: await works() });
+      while (isRotating) {
+        samples.push({ stage: readAudit(directory.path).at(-1)?.stage, value: await read() });
         await sleep(2_000);
       }
       return samples;
     }
     const [dns, metrics] = await Promise.all([
       sample(() => resolvesService(cluster)),
-      sample(() => hasNodeMetrics(cluster, kubeconfig)),
+      sample(() => nodesWithMetrics(cluster, kubeconfig)),
+      rotate(kubeconfig).finally(() => {
+        isRotating = false;
+      }),
     ]);
 
-    const failed = metrics.filter(({ works }) => !works).map(({ stage }) => stage);
-    sayOnStderr(`${ichor.output()}\n${dns.length} DNS queries; ${metrics.length} kubectl top, failed in [${failed}]`);
-    expect(await ichor.ended).toBe(0);
+    const counts = Object.entries(Object.groupBy(metrics, ({ stage }) => stage)).map(
+      ([stage, samples]) => `${stage}: ${samples.map(({ value }) => value).join('')}`,
+    );
+    sayOnStderr(`${dns.length} DNS queries; nodes in each kubectl top:\n${counts.join('\n')}`);
     await directory.handBack();
-    expect(dns.filter(({ works }) => !works)).toEqual([]);
-    // The virtual IP points to one API server, so some requests fail while that one restarts.
-    expect(metrics.filter(({ works }) => works).map(({ stage }) => stage)).toEqual(
-      expect.arrayContaining(['Accepting', 'Issuing', 'Rewriting', 'Dropping', 'Finalizing']),
+    expect(dns.filter(({ value }) => !value)).toEqual([]);
+    // The virtual IP points to one API server, so some requests fail while that one restarts. `rotate` checks Issuing.
+    expect(metrics.filter(({ value }) => value === 4).map(({ stage }) => stage)).toEqual(
+      expect.arrayContaining(['Accepting', 'Rewriting', 'Dropping', 'Finalizing']),
     );
     await waitFor('node metrics', 60_000, () => hasNodeMetrics(cluster), 2_000);
     await expectHealthy(cluster);

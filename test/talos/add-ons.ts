@@ -40,8 +40,13 @@ export async function resolvesService({ name, machines }: TalosCluster): Promise
   return (await run('ip', ['netns', 'exec', namespace, process.execPath, '-e', LOOKUP])).stdout === '10.96.0.1';
 }
 
+/** For how many nodes `kubectl top nodes` has figures. */
+export async function nodesWithMetrics(cluster: TalosCluster, kubeconfig = cluster.kubeconfigFile): Promise<number> {
+  const { stdout } = await cluster.kubectl(['--kubeconfig', kubeconfig, 'top', 'nodes', '--request-timeout=5s']);
+  return stdout.match(/^\S+ +\d+m /gm)?.length ?? 0;
+}
+
 /** Whether `kubectl top nodes` has figures for every node. */
 export async function hasNodeMetrics(cluster: TalosCluster, kubeconfig = cluster.kubeconfigFile): Promise<boolean> {
-  const { stdout } = await cluster.kubectl(['--kubeconfig', kubeconfig, 'top', 'nodes', '--request-timeout=5s']);
-  return stdout.match(/^\S+ +\d+m /gm)?.length === cluster.machines.length;
+  return (await nodesWithMetrics(cluster, kubeconfig)) === cluster.machines.length;
 }
