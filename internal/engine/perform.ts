@@ -19,7 +19,7 @@ import type { Actor } from './act/actor.ts';
 import { type Stopping, stopApiServer } from './act/api-server.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { OldSecretError } from './act/guard.ts';
-import { storedFailures } from './failures.ts';
+import { failurePrefix, storedFailures } from './failures.ts';
 import { recordChanges } from './history/record.ts';
 import type { Observed } from './observe/observe.ts';
 import { evidenceOf } from './report/evidence.ts';
@@ -173,7 +173,7 @@ async function failed(
     ...(refused && effect.kind === 'cordon' ? unmarked(observation, what.decision) : {}),
   };
   const machine = machineNameOf(effect);
-  const message = `${effect.kind}${machine === undefined ? '' : ` on ${machine}`}: ${messageOf(what.failure)}`;
+  const message = `${failurePrefix(effect)}${messageOf(what.failure)}`;
   const count = (shell.failures.count ?? storedFailures(operation.status, what.decision.reason)) + 1;
   shell.failures.count = count;
   const recheckAfterMs = Math.min(AFTER_FAILURE_MS * 2 ** (count - 1), BLOCKED_RECHECK_MS);

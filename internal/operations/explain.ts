@@ -1,5 +1,6 @@
 import type { Remedies, TalosOperation } from '../../api/v1alpha1/index.ts';
 import { messageOf } from '../../pkg/errors/index.ts';
+import { reportsFailureOf } from '../engine/failures.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
@@ -51,7 +52,10 @@ function stillBlocked({ status }: TalosOperation, decision: Decision): Decision 
   const wasBlocked = isBlocked({ status });
   // If the status says that an action failed, assume that it still fails: `explain` cannot run the action to find out.
   const keepsFailing =
-    wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason);
+    wasBlocked &&
+    decision.kind === 'act' &&
+    (['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason) ||
+      reportsFailureOf(status, decision.effect));
   // A scan for unreadable objects only looks for the cause of a block.
   const seeksCause = wasBlocked && decision.kind === 'act' && decision.effect.kind === 'find-unreadable';
   if (keepsFailing || seeksCause) return blockedBy({ reason: status.reason, message: status.message });

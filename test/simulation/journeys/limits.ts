@@ -234,6 +234,26 @@ export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey
       isFrugal: true,
     },
   },
+  // Fails because the repair is admitted, and only its guard refuses the old token. The abort names the right step.
+  'the store and the only control plane are both reverted to an old bootstrap token, and a repair starts': {
+    meets: (failure) =>
+      /^ends-clean: .* blocked in Accepting, BundleMismatch: revoke-stale-tokens: .* has replaced/.test(failure.text) &&
+      took(failure, 'rotate', 'restore-store|revert-tracked', 'config-apply') &&
+      took(failure, 'rotate', 'revert-node', 'config-apply') &&
+      failure.story.some((entry) => entry.includes('Next: Replace those secrets again.')),
+    journey: {
+      seed: 270_020_004,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'rotate', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], excludes: false },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'revert-tracked', back: 3 },
+        { do: 'config-apply' },
+      ],
+      isFrugal: false,
+      folder: 'own-rules',
+    },
+  },
   // Fails because the controller takes over the interrupted repair, and holds the Lease that the advised command needs.
   'a repair is interrupted, and the controller then blocks on a worker that needs approval': {
     meets: (failure) =>
