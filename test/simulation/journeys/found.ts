@@ -820,4 +820,15 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'leak', only: ['talos-token', 'bootstrap-token'], to: 2 },
     ],
   },
+  'the bundle Secret is restored after a rotation that left out a worker': {
+    seed: 270_020_006,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'power-off', node: 'w1' },
+      { do: 'rotate', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], excludes: true, triesFirst: false },
+      { do: 'restore-store', back: 1 },
+    ],
+    isFrugal: true,
+  },
 };

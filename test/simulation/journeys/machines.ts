@@ -72,6 +72,8 @@ export function createMachines(witness: Witness, ichor: Ichor) {
 
   async function reset(output: string): Promise<boolean> {
     if (!/reset it at its console/i.test(output)) return false;
+    // A reset needs a config from the current bundle, so the user gets that bundle first.
+    if (/^Next: (Use|Take) the current bundle/m.test(output)) return false;
     const machine =
       membersOf(world).find(({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name)) ??
       world.find(/^Next: .*does not have the Talos CA of ([\w-]+)/m.exec(output)?.[1] ?? '') ??
