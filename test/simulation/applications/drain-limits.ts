@@ -80,6 +80,19 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
       return cordonedAt <= killedAt && killedAt <= last('to reboot was lost') && !(last(': rebooting ') > killedAt);
     },
   },
+  // The terminal lengthens the sleeps of an idle Ichor, including those within an action. That acts as a slow host.
+  'the request for a reboot misses its deadline': {
+    scenario: reboots('3+0', [{ placement: 'pinned', stop: 'hangs', replicas: 2, startSeconds: 360 }], {
+      seed: 270_020_011,
+      flags: '--only etcd --drain-timeout 15m',
+    }),
+    rules: [TIED],
+    when(failure) {
+      const failedAt = timesOf(failure, `FAILED ${TIED}`).at(-1);
+      const missed = timesOf(failure, 'reboot on \\S+ \\S+ took too long to answer; nothing was sent');
+      return missed.some((at) => at <= failedAt && failedAt - at <= 60);
+    },
+  },
   "a webhook's refusal hides a budget that allows no eviction": {
     scenario: reboots('1+1', [{ placement: 'pinned', budget: { minAvailable: 1 }, webhook: { code: 400 } }]),
     rules: ['W4 no drain begins that cannot end'],
