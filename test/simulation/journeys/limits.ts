@@ -254,6 +254,25 @@ export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey
       folder: 'own-rules',
     },
   },
+  // Fails because the advice is about the missing record, and has no command. The spare copy has the new secret.
+  'git reverts a completed leak response to its last stage': {
+    meets: (failure) =>
+      failure.text.startsWith('ends-clean: the advice ends with: Check failed: exposed: ') &&
+      took(failure, 'leak', 'revert-tracked') &&
+      /unexported\S+ .* has keys that the bundle lacks[\s\S]* Finalizing, but this store lacks its new secrets/.test(
+        failure.story.at(-1) ?? '',
+      ),
+    journey: {
+      seed: 270_020_023,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'leak', only: ['cluster-identity'], stop: { applies: 1, laterMs: 2000 }, fillsList: false },
+        { do: 'repeat' },
+        { do: 'revert-tracked', back: 1 },
+      ],
+      isFrugal: false,
+    },
+  },
   // Fails because the controller takes over the interrupted repair, and holds the Lease that the advised command needs.
   'a repair is interrupted, and the controller then blocks on a worker that needs approval': {
     meets: (failure) =>
