@@ -1,7 +1,7 @@
 import { during, reboots } from './builders.ts';
 import { withObstacles } from './obstacles.ts';
 import { type Pin, timesOf, told } from './pin.ts';
-import { plainScenarioOf } from './scenario.ts';
+import { plainScenarioOf, scenarioOf } from './scenario.ts';
 
 const PLAN = 'W1 the plan names an unavoidable outage';
 const MOVES = 'W5 a pod that moves is down for about its start';
@@ -91,6 +91,29 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
       const failedAt = timesOf(failure, `FAILED ${TIED}`).at(-1);
       const missed = timesOf(failure, 'reboot on \\S+ \\S+ took too long to answer; nothing was sent');
       return missed.some((at) => at <= failedAt && failedAt - at <= 60);
+    },
+  },
+  'two tied pods hang in Terminating, one after the other': {
+    scenario: scenarioOf(270_020_011),
+    rules: [TIED],
+    when(failure) {
+      const cordonedAt = timesOf(failure, 'cordoning it before').at(-1);
+      return failure.scenario.apps.some(({ name, placement, stop }) => {
+        const evictions = timesOf(failure, ` ${name}-\\S+ on \\S+ stops: eviction`).filter((at) => at >= cordonedAt);
+        return placement === 'pinned' && stop === 'hangs' && evictions.at(-1) - evictions[0] > 90;
+      });
+    },
+  },
+  "the next drain begins before the first crash of a DaemonSet's new pod": {
+    scenario: scenarioOf(270_020_020),
+    rules: ['W4 a block names its cause'],
+    when(failure) {
+      const [, pod] = /come back: .*its pod (\S+) is in CrashLoopBackOff/.exec(failure.message) ?? [];
+      const [[readyAt], [crashedAt]] = ['ready', 'unready'].map((is) => timesOf(failure, ` ${pod} on \\S+ is ${is}`));
+      return (
+        failure.apps.some(({ kind, past }) => kind === 'DaemonSet' && past === 'crash-loop') &&
+        timesOf(failure, 'cordoning it before').some((at) => readyAt <= at && at <= crashedAt)
+      );
     },
   },
   "a webhook's refusal hides a budget that allows no eviction": {
