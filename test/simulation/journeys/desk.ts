@@ -3,7 +3,7 @@ import { isRefused } from '../../../internal/rotation/queue.ts';
 import { createOperator, type Hands, type Operator } from '../harness/operator/operator.ts';
 import { amended, commandsIn } from './advice.ts';
 import { type Ending, isRefusal, type Result } from './checks/facts.ts';
-import type { Machines } from './machines.ts';
+import { type Machines, NEEDS_CURRENT_BUNDLE } from './machines.ts';
 import type { RunOptions, Terminal } from './terminal.ts';
 import type { Witness } from './witness.ts';
 
@@ -86,7 +86,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
    * newer, and so tries this once.
    */
   function takeOtherCopy(output: string): boolean {
-    if (hasSwitched || !/^Next: (Use|Take) the current bundle/m.test(output) || !terminal.switchStore()) return false;
+    if (hasSwitched || !NEEDS_CURRENT_BUNDLE.test(output) || !terminal.switchStore()) return false;
     story.push('the user takes the other copy of the store');
     hasSwitched = true;
     tried = new Set();

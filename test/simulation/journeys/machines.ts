@@ -16,6 +16,9 @@ import type { Witness } from './witness.ts';
 
 const TALOS_TOKEN = /(?<=^machine:$[\s\S]*?^ +token: )\S+/m;
 
+/** Matches the next step for a store that is outdated. */
+export const NEEDS_CURRENT_BUNDLE = /^Next: (Use|Take) the current bundle/m;
+
 export type Machines = ReturnType<typeof createMachines>;
 
 interface Ichor extends RemedyTerminal {
@@ -73,7 +76,7 @@ export function createMachines(witness: Witness, ichor: Ichor) {
   async function reset(output: string): Promise<boolean> {
     if (!/reset it at its console/i.test(output)) return false;
     // A reset needs a config from the current bundle, so the user gets that bundle first.
-    if (/^Next: (Use|Take) the current bundle/m.test(output)) return false;
+    if (NEEDS_CURRENT_BUNDLE.test(output)) return false;
     const machine =
       membersOf(world).find(({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name)) ??
       world.find(/^Next: .*does not have the Talos CA of ([\w-]+)/m.exec(output)?.[1] ?? '') ??
