@@ -10,6 +10,8 @@ import { conflict, type Resource, type Subresource } from './resource.ts';
 import { frozen, once, sharedByAll } from './shared.ts';
 import { isDryRun } from './verbs.ts';
 
+const GRACE_SECONDS = 30;
+
 const IMAGES: Readonly<Record<string, string>> = {
   'kube-apiserver': 'registry.k8s.io/kube-apiserver:v1.36.3',
   'kube-controller-manager': 'registry.k8s.io/kube-controller-manager:v1.36.3',
@@ -96,7 +98,12 @@ function processOf({ plane }: SimMachine, app: string): Running | undefined {
 const imageOf = (app: string): string => IMAGES[app] ?? `example.com/${app}:1.0.0`;
 
 function specOf(app: string, more: object): object {
-  return { containers: containersOf(app), restartPolicy: 'Always', terminationGracePeriodSeconds: 30, ...more };
+  return {
+    containers: containersOf(app),
+    restartPolicy: 'Always',
+    terminationGracePeriodSeconds: GRACE_SECONDS,
+    ...more,
+  };
 }
 
 const containersOf = once((app) => [{ name: app, image: imageOf(app), resources: {} }]);
@@ -163,7 +170,10 @@ const podOf = sharedByAll((pod: PodFacts): PodObject => {
       labels: labelsOf(pod.app),
       ...(pod.template !== undefined && { annotations: { 'kubectl.kubernetes.io/restartedAt': toTime(pod.template) } }),
       ownerReferences: [{ apiVersion: 'apps/v1', kind: owner, name: pod.app, uid: `set-${pod.app}`, controller: true }],
-      ...(pod.leavingAt === undefined ? {} : { deletionTimestamp: toTime(pod.leavingAt) }),
+      ...(pod.leavingAt !== undefined && {
+        deletionTimestamp: toTime(pod.leavingAt + GRACE_SECONDS * 1_000),
+        deletionGracePeriodSeconds: GRACE_SECONDS,
+      }),
     },
     spec: {
       ...(pod.node === undefined ? {} : { nodeName: pod.node }),
