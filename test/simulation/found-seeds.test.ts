@@ -438,6 +438,18 @@ describe('regressions from the random fault search', () => {
     expect(result.end).toBe('done');
   });
 
+  it.each(['store status Accepting CordoningControlPlane', 'POST eviction'])(
+    'a leak response drains the node although it froze for longer than the drain timeout at %s',
+    async (call) => {
+      const leak = rotation('1+1', ['etcd'], { compromised: true });
+      const scenario = { ...leak, faults: [{ call, nth: 1, outcome: 'pause' }] };
+      const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
+
+      expect(failuresOf(scenario, result)).toEqual([]);
+      expect(result.end).toBe('done');
+    },
+  );
+
   it('the rotation completes if the only control plane is reverted while the new keys are saved', async () => {
     const undisturbed = keyRotation('1+0', { targets: ['etcd-encryption'] });
     const { world } = await run(undisturbed, { mint: mint(), checkers: [] });

@@ -4,12 +4,11 @@ import { unreadable } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { workloadsOf } from '../reboot/model.ts';
 import { shownName, workloadNames } from '../workloads/names.ts';
-import { isUrgent } from '../workloads/restart.ts';
 import { evict, keptDown } from './evict.ts';
 import type { DrainedPod, Outage } from './model.ts';
 import { isDownUntilReboot, returning } from './moves.ts';
-import { drainTimeoutMs, shorterTimeoutMs } from './policy.ts';
-import { awaitsStuckPods, hasReached, isStopping, progressOf } from './progress.ts';
+import { shorterTimeoutMs } from './policy.ts';
+import { awaitsStuckPods, hasReached, isLate, progressOf } from './progress.ts';
 import { holdsMajority } from './replicas.ts';
 import { holdsStorageForGood } from './stuck-pods.ts';
 import { type Ways, wayOf } from './ways.ts';
@@ -78,11 +77,8 @@ function withStuckPods(outage: Outage, pods: readonly DrainedPod[]): Outage {
 
 function waysOf(context: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Ways {
   const { operation } = context.observation;
-  const isOld = elapsedSince(context, context.status.drainStartedAt) > drainTimeoutMs(operation, context.settings);
   const recovering = down.filter(({ state }) => state !== 'unplaced').map(({ owner }) => owner);
-  return Object.groupBy(pods, (pod) =>
-    wayOf(operation, pod, { isLate: isOld && (isUrgent(operation) || !isStopping(context, pod)), recovering }),
-  );
+  return Object.groupBy(pods, (pod) => wayOf(operation, pod, { isLate: isLate(context, pod), recovering }));
 }
 
 /** Records the workloads whose only pod found no other node. From now on they go last, like any other tied pod. */

@@ -14,6 +14,9 @@ const LONGEST_STOP_MS = 3_600_000;
 /** How long a pod gets to give up its volumes. The kubelet retries an unmount at intervals of up to two minutes. */
 const UNMOUNT_MS = 180_000;
 
+/** How long a leak response waits for a pod that it evicted only after the timeout. */
+const LATE_STOP_MS = 30_000;
+
 /** Whether the cordon of the current drain has taken effect. A webhook may revert it, and leave Ichor's annotation. */
 export function hasCordoned(
   { drainProgressAt, drainTriedAt }: CaRotationStatus,
@@ -27,6 +30,18 @@ export function hasCordoned(
 export function isStopping({ observation, settings }: Context, { stoppingMs, hasStopped }: DrainedPod): boolean {
   const limitMs = Math.max(LONGEST_STOP_MS, drainTimeoutMs(observation.operation, settings));
   return stoppingMs !== undefined && stoppingMs < limitMs && !hasStopped;
+}
+
+/** Whether a pod has used up the drain's timeout. */
+export function isLate(context: Context, pod: DrainedPod): boolean {
+  const { operation } = context.observation;
+  const { drainStartedAt, drainTriedAt } = context.status;
+  const pastMs = elapsedSince(context, drainStartedAt) - drainTimeoutMs(operation, context.settings);
+  if (pastMs <= 0) return false;
+  if (!isUrgent(operation)) return !isStopping(context, pod);
+  // The timeout may have passed while Ichor was down, so a pod that was never asked to leave gets one round.
+  if (pod.state === 'terminating') return (pod.stoppingMs ?? pastMs) >= Math.min(pastMs, LATE_STOP_MS);
+  return (pod.refusal ?? pod.heldBy) !== undefined || elapsedSince(context, drainTriedAt) < pastMs;
 }
 
 /**

@@ -275,9 +275,17 @@ describe('a drain', () => {
   it.each([
     [1, { budget: 'impossible' }, 'RebootingEtcd'],
     [1, { budget: 'operated' }, 'DrainingControlPlane'],
-    [301, { budget: 'operated' }, 'RebootingEtcd'],
+    [301, { budget: 'operated', heldBy: 'a budget' }, 'RebootingEtcd'],
+    [301, { state: 'terminating', stoppingMs: 2_000 }, 'RebootingEtcd'],
+    [900, { state: 'terminating', stoppingMs: 29_000 }, 'DrainingControlPlane'],
+    [900, { state: 'terminating', stoppingMs: 30_000 }, 'RebootingEtcd'],
     [301, { budget: 'operated', servesVolumes: true }, 'DrainingControlPlane'],
   ])('in a leak response, after %d s with a pod of %o: %s', (seconds, held, reason) => {
     expect(draining(seconds, [pod('a', held)], { spec: LEAK }).reason).toBe(reason);
+  });
+
+  it('in a leak response, makes one round after the timeout for a pod that nothing has refused', () => {
+    expect(draining(309, [pod('a')], { spec: LEAK }).effect.kind).toBe('drain');
+    expect(draining(311, [pod('a')], { spec: LEAK }).effect.kind).toBe('reboot');
   });
 });
