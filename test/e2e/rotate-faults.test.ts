@@ -68,6 +68,10 @@ describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEE
   /** The path of the admin talosconfig, whose content changes during the rotation. */
   const talosconfig = () => join(directory.path, 'talosconfig');
 
+  /** A node is uncordoned earlier, and a fault in between would count as part of its reboot. */
+  const nextRebootEnds = () =>
+    rotation.moment({ phase: 'after', stage: 'Accepting' }, 'has rebooted and etcd is healthy');
+
   async function etcdMember(name: string): Promise<string> {
     const status = await asAdministrator(talosconfig(), cluster.machine(name), (machine) => machine.etcd.status());
     return status.memberId;
@@ -109,7 +113,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEE
   });
 
   it('reboots no control plane while another has lost power', PATIENT, async () => {
-    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
+    await nextRebootEnds();
     const first = rotation.touched().find(({ effect }) => effect === 'reboot')?.machine ?? '';
     // Power off a node that has already rebooted. For any other node, powering on would count as its required reboot.
     await cluster.machine(first).powerOff();
@@ -119,11 +123,11 @@ describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEE
     // The next node may already be cordoned, but it must not have been rebooted.
     expect(rotation.touched().filter(({ effect }) => effect === 'reboot')).toHaveLength(1);
     await cluster.machine(first).powerOn();
-    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
+    await nextRebootEnds();
   });
 
   it('applies the config again to a control plane that was wiped, and reboots it', PATIENT, async () => {
-    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
+    await nextRebootEnds();
     const member = await etcdMember('cp3');
     await cluster.machine('cp3').replace();
     // cp3 may have been the leader, and a proposal that etcd forwards to a dead leader is lost.

@@ -21,8 +21,8 @@ export interface Explained {
 /** A rotation that runs in its own process while a test disturbs the cluster. */
 export interface RunningRotation {
   readonly ichor: IchorProcess;
-  /** Waits for the next matching audit entry after the one that the previous call found. */
-  moment(wanted: Partial<AuditEntry>): Promise<void>;
+  /** Waits for the next matching audit entry after the one that the previous call found, with this text in its message. */
+  moment(wanted: Partial<AuditEntry>, about?: string): Promise<void>;
   /** Waits until `operation explain` gives this reason with this text in its message. */
   reason(reason: Reason, about: string): Promise<Explained>;
   /** Returns the audit entries so far that describe changes to nodes. */
@@ -52,10 +52,11 @@ export function startRotation(directory: string, program: string): RunningRotati
 
   return {
     ichor,
-    async moment(wanted) {
-      const entry = await untilAudit(directory, ichor, seen, (each) => fits(each, wanted));
+    async moment(wanted, about = '') {
+      const isWanted = (each: AuditEntry): boolean => fits(each, wanted) && each.message.includes(about);
+      const entry = await untilAudit(directory, ichor, seen, isWanted);
       if (entry === undefined) throw ended(JSON.stringify(wanted));
-      seen = readAudit(directory).findIndex((each, index) => index >= seen && fits(each, wanted)) + 1;
+      seen = readAudit(directory).findIndex((each, index) => index >= seen && isWanted(each)) + 1;
     },
     async reason(reason, about) {
       const said = new Set<string>();
