@@ -138,12 +138,12 @@ describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEE
       },
       { timeout: 120_000, interval: 200 },
     );
+
+    await rotation.reason('EtcdNotWhole', 'cp3');
+
     // As on metal: the member that is gone must be removed before the new one can join.
     const removed = await cluster.talosctl(['etcd', 'remove-member', member], { node: cluster.machine('cp1').address });
     succeeded('remove the member', removed);
-
-    await rotation.reason('MachineUnknown', 'cp3');
-
     await rotation.moment({ effect: 'apply-config', phase: 'before', stage: 'Accepting', machine: 'cp3' });
     await rotation.moment({ effect: 'reboot', phase: 'before', stage: 'Accepting', machine: 'cp3' });
   });
