@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
 import { describeReal } from '../support/real.ts';
@@ -130,22 +130,14 @@ describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEE
     await nextRebootEnds();
     const member = await etcdMember('cp3');
     await cluster.machine('cp3').replace();
-    // cp3 may have been the leader, and a proposal that etcd forwards to a dead leader is lost.
-    await vi.waitFor(
-      async () => {
-        const { leader } = await asAdministrator(talosconfig(), cluster.machine('cp1'), (node) => node.etcd.status());
-        expect([await etcdMember('cp1'), await etcdMember('cp2')]).toContain(leader);
-      },
-      { timeout: 120_000, interval: 200 },
-    );
 
     await rotation.reason('EtcdNotWhole', 'cp3');
 
-    // As on metal: the member that is gone must be removed before the new one can join.
-    const removed = await cluster.talosctl(['etcd', 'remove-member', member], { node: cluster.machine('cp1').address });
-    succeeded('remove the member', removed);
     await rotation.moment({ effect: 'apply-config', phase: 'before', stage: 'Accepting', machine: 'cp3' });
     await rotation.moment({ effect: 'reboot', phase: 'before', stage: 'Accepting', machine: 'cp3' });
+    await nextRebootEnds();
+    // Talos itself removes the old member of the same name when the node joins.
+    expect(await etcdMember('cp3')).not.toBe(member);
   });
 
   it('waits for a node that got the config and then lost its network', PATIENT, async () => {
