@@ -42,7 +42,7 @@ async function bootstrapped(record: ClusterRecord, reached: (what: string) => vo
     async () => succeeded('talosctl bootstrap', await runTalosctl(record, ['bootstrap'])) !== undefined,
   );
   reached('bootstrapped');
-  await waitFor(`${record.controlPlanes} voting members of etcd`, 600_000, () => hasAllMembers(record), 500);
+  await waitFor(`${record.controlPlanes} voting members of etcd`, 600_000, () => hasAllMembers(record), pollMs(record));
   reached('etcd complete');
   await waitFor(
     'a kubeconfig',
@@ -53,18 +53,18 @@ async function bootstrapped(record: ClusterRecord, reached: (what: string) => vo
         await runTalosctl(record, ['kubeconfig', '--force', join(record.directory, 'kubeconfig')]),
       ) !== undefined,
   );
-  await waitFor('the Kubernetes API', 600_000, () => apiLives(record), 500);
+  await apiLive(record);
   reached('Kubernetes API live');
   await clusterHealthy(record);
   // A new Node can be Ready before its kubelet has created a Lease, and Ichor does not start without one.
-  await waitFor("every kubelet's Lease", 120_000, () => hasAllLeases(record), 500);
+  await waitFor("every kubelet's Lease", 120_000, () => hasAllLeases(record), pollMs(record));
   reached('healthy');
 }
 
 /** Waits until every node is ready and `talosctl health` agrees. */
 export async function clusterHealthy(record: ClusterRecord, timeoutMs = 600_000): Promise<void> {
   const begin = Date.now();
-  await waitFor('all nodes to be ready', timeoutMs, () => nodesReady(record), 500);
+  await waitFor('all nodes to be ready', timeoutMs, () => nodesReady(record), pollMs(record));
   const remaining = Math.max(10, Math.ceil((timeoutMs - (Date.now() - begin)) / 1000));
   const network = { cluster: record.name, index: record.index };
   const all = machineNames(record).map((_, index) => addressOf(network, index + 1));
@@ -92,7 +92,7 @@ export async function shutDownCluster(record: ClusterRecord, machines: readonly 
 /** Powers on the machines that are off, and waits until the cluster is healthy. */
 export async function startCluster(record: ClusterRecord, machines: readonly RigMachine[]): Promise<void> {
   for (const machine of machines) if (!machine.isOn()) await machine.powerOn();
-  await waitFor('the Kubernetes API', 600_000, () => apiLives(record), 500);
+  await apiLive(record);
   await clusterHealthy(record);
 }
 
@@ -101,8 +101,15 @@ async function hasAllMembers(record: ClusterRecord): Promise<boolean> {
   return members.split('\n').filter((line) => /:2379.*false/.test(line)).length === record.controlPlanes;
 }
 
-async function apiLives(record: ClusterRecord): Promise<boolean> {
-  return (await runKubectl(record, ['get', '--raw', '/livez'])).stdout === 'ok';
+async function apiLive(record: ClusterRecord): Promise<void> {
+  const isLive = async () => (await runKubectl(record, ['get', '--raw', '/livez'])).stdout === 'ok';
+  // An emulated node spends minutes on each image that it pulls.
+  await waitFor('the Kubernetes API', record.vm ? 1_200_000 : 600_000, isLive, pollMs(record));
+}
+
+/** Each poll starts a client, which takes processor time that a VM needs. */
+function pollMs(record: ClusterRecord): number {
+  return record.vm ? 5_000 : 500;
 }
 
 async function nodesReady(record: ClusterRecord): Promise<boolean> {
