@@ -14,10 +14,8 @@ import { followable } from '../admission/ways-out.ts';
 import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
 import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
+import { apiServerAdvice, etcdAdvice, STALE_SERVICES } from './component-advice.ts';
 import { outdatedStep } from './outdated-store.ts';
-
-const STALE_SERVICES =
-  'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 
 const NO_ANSWER =
   "No node answers. Check the cluster's Talos endpoints, that the control planes are running, and that this host has a route to their TCP port 50000.";
@@ -119,6 +117,9 @@ function startStep(facts: Facts, operation: TalosOperation): AdvisedStep {
 function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
   const { untrusted, controlPlanes, leftOut, notReady, incomplete, unread } = nodes;
   const planes = untrusted.filter((name) => controlPlanes.includes(name));
+  const etcd = etcdAdvice(nodes);
+  // A control plane on other CAs may be why etcd is unhealthy.
+  if (etcd !== undefined && planes.length === 0) return fix(etcd);
   if (untrusted.length > 0) {
     const skipped = untrusted.filter((name) => leftOut?.nodes.includes(name));
     const why = skipped.length === 0 ? '' : `${someNames(skipped)} ${skipped.length === 1 ? 'was' : 'were'} left out. `;
@@ -127,12 +128,8 @@ function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
     return fix(`${why}${planes.length > 0 ? resetText(planes) : resetText(untrusted, RESET_WORKER)}${unless}.`);
   }
   if (leftOut !== undefined) return { ...fix(`${leftOut.message}.`), intent: { kind: 'rejoin' } };
-  const server = notReady.find(({ isApiServer }) => isApiServer)?.name;
-  if (server !== undefined) {
-    return fix(
-      `Read the log of kube-apiserver on ${server}. If it cannot decrypt objects, add their encryption key to its config, or restore etcd from a backup.`,
-    );
-  }
+  const server = apiServerAdvice(nodes);
+  if (server !== undefined) return fix(server);
   if (notReady.length > 0)
     return fix(
       `Make ${someNames(notReady.map(({ name }) => name))} Ready. If a node is gone for good, delete its Node.`,

@@ -63,9 +63,15 @@ function nodeFindings(nodes: Compared): Finding[] {
     }),
     ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
+    ...(nodes.etcd ?? []).map(
+      ({ node, ...fault }): Finding => ({ ...fault, kind: 'NotReady', ...(node && { nodes: [node] }) }),
+    ),
     ...notReady.flatMap(({ name, isApiServer }) =>
       each('NotReady', [name], isApiServer ? 'has an API server that is not ready' : 'is not Ready'),
     ),
+    ...(nodes.silentApiServers ?? []).map(({ name, error }): Finding => {
+      return { kind: 'Unreadable', message: `kube-apiserver on ${name} does not answer`, detail: error, nodes: [name] };
+    }),
     ...unread.flatMap((name) =>
       each('Unreadable', [name], `could not be checked${leftOut?.nodes.includes(name) ? LEFT_OUT : ''}`),
     ),

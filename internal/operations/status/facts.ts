@@ -20,8 +20,28 @@ export interface Stored {
   readonly kept?: KeptOptions | undefined;
 }
 
+/** An unhealthy etcd member, an alarm, or a list of members that differs from the control planes. */
+export interface EtcdFault {
+  readonly kind: 'member' | 'alarm' | 'membership';
+  readonly node?: string;
+  readonly message: string;
+  readonly detail?: string;
+}
+
+/** The health of etcd, the API servers and the Nodes. */
+export interface Components {
+  readonly etcd?: readonly EtcdFault[];
+  /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
+  readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
+  /** The control planes whose Talos API answers, but whose API server does not. */
+  readonly silentApiServers?: readonly { readonly name: string; readonly error: string }[];
+  /** The control planes or endpoints whose Talos API could not be read. */
+  readonly unreadPlanes?: readonly string[];
+  readonly hasReadyApiServer?: boolean;
+}
+
 /** How the nodes differ from the store. */
-export interface Compared {
+export interface Compared extends Components {
   /** The secrets for which the store is not known to be current. */
   readonly outdated: readonly Target[];
   /** The outdated secrets for which the control planes, rather than the store, may have the older value. */
@@ -35,8 +55,6 @@ export interface Compared {
   readonly unread: readonly string[];
   /** The unread nodes that answer, but with a Talos CA that this store cannot use. */
   readonly untrusted: readonly string[];
-  /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
-  readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
   readonly controlPlanes: readonly string[];
   readonly workers: readonly string[];
   /** Why the list of nodes may be incomplete. */

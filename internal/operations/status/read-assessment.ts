@@ -19,6 +19,7 @@ import type { LogPace } from '../workloads/log-pace.ts';
 import { judgeWorkloads } from '../workloads/outcomes.ts';
 import { assess } from './assess.ts';
 import { withCauses } from './causes.ts';
+import { componentsOf, isListed } from './components.ts';
 import { driftOf } from './drift.ts';
 import type { Compared, Stored } from './facts.ts';
 import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
@@ -60,8 +61,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   const isIdle = !stored.underWay && !stored.lost && stored.stranded.length === 0;
   const report = isIdle ? await inspectDrift(ports, view) : undefined;
   const seen = report?.first ?? (await observeNodes(view, clock.now()));
-  // If the Nodes cannot be listed, the drift report lists endpoint addresses as machines. Leave those out.
-  const observation = seen.machinesIncomplete && report ? { ...seen, machines: seen.machines.filter(isListed) } : seen;
+  const observation = report ? { ...seen, machines: seen.machines.filter((each) => isListed(seen, each)) } : seen;
   const secrets = await secretDrift(store, view.session, seen.machines);
   const exposure = await readExposure(store, view.session, seen.machines);
   const { machines, unconfirmed = [] } = report?.observation ?? seen;
@@ -85,7 +85,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
     // Ignore readiness during an operation: it restarts API servers and nodes, and reports any that stay down.
-    notReady: stored.underWay ? [] : observation.machines.filter(isKnown).flatMap(unreadiness),
+    ...(stored.underWay ? { notReady: [] } : componentsOf(seen)),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
@@ -123,15 +123,6 @@ function idleStep({ step, isFirst }: IdleOperations, stored: Stored, nodes: Comp
   return isFirst || (assess(stored, { ...nodes, exposed }).length === 0 && !stored.unstarted?.length)
     ? step
     : undefined;
-}
-
-function unreadiness({ name, node, apiServer }: Observation['machines'][number]): Compared['notReady'] {
-  const isApiServer = apiServer?.known === true && !apiServer.value.ready;
-  return isApiServer || (node.known && !node.value?.ready) ? [{ name, isApiServer }] : [];
-}
-
-function isListed({ name, address }: Observation['machines'][number]): boolean {
-  return name !== address;
 }
 
 /** Whether a refused operation would start once the cluster is fixed. */

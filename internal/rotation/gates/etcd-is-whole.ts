@@ -19,6 +19,12 @@ export function etcdIsWhole(context: Context): Blocker | undefined {
   return firstAnswer(members, (member) => listsTheOthers(member, ids, left));
 }
 
+/** What the gate has against the etcd member of one control plane, apart from its list of members. */
+export function memberFault(machine: MachineObservation): Blocker | undefined {
+  const member = memberOn(machine);
+  return 'reason' in member ? member : undefined;
+}
+
 interface Member {
   readonly where: string;
   readonly etcd: EtcdReading;
