@@ -98,7 +98,7 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
 export default defineConfig({
   test: {
     reporters: ['default', './test/support/totals-reporter.ts'],
-    globalSetup: ['./test/support/temporary-directory.ts'],
+    globalSetup: ['./test/support/global-setup.ts'],
     sequence: { sequencer: FileOrder },
     projects: PROJECTS.map((project, groupOrder) => ({
       test: {

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HAS_PROC } from '../support/host.ts';
+import { temporaryParent } from '../support/temporary-directory.ts';
 import type { Outcome } from './results.ts';
 
 /** The unit that is run and recorded: a test file, a part of the matrix, or one random search. */
@@ -18,7 +18,7 @@ export interface Step {
 /** Runs a step until it ends, reaches its limit or `signal` aborts. Then kills what it started and removes its files. */
 export async function runStep({ command, limitMs }: Step, signal: AbortSignal): Promise<Outcome> {
   // The name is short, because the path of a Unix socket below it is limited to about 100 bytes.
-  const directory = mkdtempSync(join(tmpdir(), 'step-'));
+  const directory = mkdtempSync(join(temporaryParent('/step-XXXXXX'.length), 'step-'));
   const child = spawn(command[0], command.slice(1), {
     detached: true,
     stdio: ['ignore', 'inherit', 'inherit'],

@@ -3,6 +3,7 @@ import { cp, mkdtempDisposable, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { output, run, tail } from './run.ts';
+import { buildSettings } from './user-settings.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
@@ -21,7 +22,10 @@ export interface InstalledIchor extends AsyncDisposable {
 /** Installs the working tree from a packed tarball, or from a git URL. */
 export async function installIchor(from: 'tarball' | 'git' = 'tarball'): Promise<InstalledIchor> {
   await using clone = await mkdtempDisposable(join(tmpdir(), 'ichor-clone-'));
-  const files = await output('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: ROOT });
+  const files = await output('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+    cwd: ROOT,
+    env: buildSettings(),
+  });
   for (const file of files.split('\0')) {
     if (file !== '' && existsSync(join(ROOT, file))) await cp(join(ROOT, file), join(clone.path, file));
   }

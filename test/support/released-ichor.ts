@@ -2,6 +2,7 @@ import { readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { folderOf } from './folder.ts';
 import { output } from './run.ts';
+import { buildSettings } from './user-settings.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
@@ -33,7 +34,10 @@ export async function checkOutRelease(
   edit?: SourceEdit,
 ): Promise<{ readonly path: string } & AsyncDisposable> {
   const folder = await folderOf({});
-  await output('git', ['archive', '--output', join(folder.path, 'release.tar'), release], { cwd: ROOT });
+  await output('git', ['archive', '--output', join(folder.path, 'release.tar'), release], {
+    cwd: ROOT,
+    env: buildSettings(),
+  });
   await output('tar', ['-xf', 'release.tar'], { cwd: folder.path });
   if (edit !== undefined) {
     const text = await readFile(join(folder.path, edit.file), 'utf8');

@@ -1,4 +1,8 @@
 import { spawn } from 'node:child_process';
+import { buildSettings } from './user-settings.ts';
+
+/** These download or build, so they get the user's proxy, mirrors and caches, which the tests otherwise hide. */
+const BUILDERS = ['go', 'npm', 'micromamba', 'apt-get'];
 
 /** How one program ended. */
 export interface RunResult {
@@ -22,7 +26,7 @@ export function run(program: string, args: readonly string[], options: RunOption
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, {
       cwd: options.cwd,
-      env: { ...process.env, ...options.env },
+      env: { ...process.env, ...(BUILDERS.includes(program) && buildSettings()), ...options.env },
       stdio: ['pipe', 'pipe', 'pipe'],
       ...(options.signal && { signal: options.signal, killSignal: 'SIGKILL' as const }),
     });

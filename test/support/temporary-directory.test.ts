@@ -1,14 +1,21 @@
-import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { folderOf } from './folder.ts';
 import { ownerNow } from './lock.ts';
-import { makeTemporaryDirectory } from './temporary-directory.ts';
+import { makeTemporaryDirectory, temporaryParent } from './temporary-directory.ts';
 
 describe('the temporary directory of a test run', () => {
   it('is the system temporary directory for the tests', () => {
     expect(basename(tmpdir())).toMatch(/^ichor-tests-/);
+  });
+
+  it("is in the user's own, unless that leaves no room for the path of a socket", async () => {
+    await using long = await folderOf({});
+
+    expect(temporaryParent(0, '/usr')).toBe('/usr');
+    expect(temporaryParent(0, long.path)).toBe(realpathSync('/tmp'));
   });
 
   it('is removed with any leftover files, whose names are reported', async () => {

@@ -1,11 +1,22 @@
-import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sayOnStderr } from './clock-lines.ts';
 import { type LockOwner, ownerNow, ownerRuns } from './lock.ts';
 
 const PREFIX = 'ichor-tests-';
 const OWNER = 'owner.json';
+
+/** The path of a Unix socket has at most 103 bytes, and the tests need the rest for their own folders. */
+const LONGEST_PARENT = 24;
 
 /** The temporary directory of one test run. */
 export interface TemporaryDirectory {
@@ -46,14 +57,18 @@ function isAbandoned(path: string): boolean {
   }
 }
 
-/** The global set-up of every test run. Vitest calls the returned function at the end of the run. */
-export function setup(): () => void {
-  // On macOS the temporary directory is behind a symbolic link, and tests compare paths.
-  const directory = makeTemporaryDirectory(realpathSync(tmpdir()));
-  // Worker processes inherit this variable.
-  process.env.TMPDIR = directory.path;
-  return () => {
-    const left = directory.remove();
-    if (left.length > 0) sayOnStderr(`tests left in the temporary directory, now removed: ${left.join(', ')}`);
-  };
+/**
+ * The user's temporary directory, or /tmp if that leaves too little room for the tests' Unix sockets, as on macOS.
+ * `spare` is the number of bytes that the caller adds before it starts a test run there.
+ */
+export function temporaryParent(spare = 0, preferred: string = tmpdir()): string {
+  // On macOS both are behind a symbolic link, and tests compare paths.
+  const own = realpathSync(preferred);
+  if (Buffer.byteLength(own) + spare <= LONGEST_PARENT) return own;
+  try {
+    accessSync('/tmp', constants.W_OK);
+    return realpathSync('/tmp');
+  } catch {
+    return own;
+  }
 }

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { buildSettings } from '../support/user-settings.ts';
 import type { Part } from './parts.ts';
 import { ETCD_RESTART_EDITS, ETCD_RESTART_FILES } from './talos-etcd-restart.ts';
 import { editsFor, GO_ENV } from './talos-source.ts';
@@ -55,7 +56,7 @@ export function goVersionIn(folder: string): string | undefined {
 
 function askGoVersion(folder: string): string | undefined {
   try {
-    const options = { cwd: folder, env: { ...process.env, ...GO_ENV }, encoding: 'utf8' as const };
+    const options = { cwd: folder, env: { ...process.env, ...buildSettings(), ...GO_ENV }, encoding: 'utf8' as const };
     return execFileSync('go', ['env', 'GOVERSION'], { ...options, stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   } catch {
     return undefined;
