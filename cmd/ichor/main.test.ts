@@ -5,6 +5,10 @@ import { describe, expect, it } from 'vitest';
 /** Runs `ichor version` on a Node.js that reports the given version and platform. */
 function ichorOn(version: string, platform: string = process.platform) {
   const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } }); Object.defineProperty(process, 'platform', { value: '${platform}' })`;
+  return versionAfter(pretend);
+}
+
+function versionAfter(pretend: string) {
   const args = ['--import', `data:text/javascript,${pretend}`, join(import.meta.dirname, 'main.ts'), 'version'];
   return spawnSync(process.execPath, args, { encoding: 'utf8' });
 }
@@ -24,6 +28,14 @@ describe('starting the `ichor` command', () => {
 
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toContain('Install it in WSL');
+  });
+
+  it('succeeds for a user who has no home directory', () => {
+    const { status, stderr } = versionAfter(
+      "import os from 'node:os'; import module from 'node:module'; os.homedir = () => { throw new Error('ENOENT') }; module.syncBuiltinESMExports()",
+    );
+
+    expect([status, stderr]).toEqual([0, '']);
   });
 
   it.each(['24.0.0', '26.1.0'])('succeeds on a supported Node.js version (%s)', (version) => {

@@ -1,6 +1,6 @@
-import { homedir } from 'node:os';
 import { isatty } from 'node:tty';
 import { createSystemClock } from '../../pkg/clock/index.ts';
+import { homeDirectory } from '../../pkg/files/index.ts';
 import type { CliEnvironment, TextSink } from './environment.ts';
 import { exitCode } from './exit-codes.ts';
 import { handleSignals } from './signals.ts';
@@ -42,7 +42,7 @@ export function createProcessEnvironment(): CliEnvironment {
       : undefined,
     env: process.env,
     workingDirectory: process.cwd(),
-    homeDirectory: homedir(),
+    homeDirectory: homeDirectory(),
     clock: createSystemClock(),
     after: (ms, callback) => setTimeout(callback, ms).unref(),
     get interrupted() {

@@ -8,6 +8,7 @@ export {
   removeOwnIgnoreFile,
   stopExcludingFromGit,
 } from './git-ignore.ts';
+export { homeDirectory } from './home-directory.ts';
 export { makeFolder } from './make-folder.ts';
 export { readLimited, readProblem, TooLargeError } from './read-limited.ts';
 export { shellQuote } from './shell-quote.ts';

@@ -9,7 +9,7 @@ import { type Invocation, text } from '../command.ts';
 
 /** Holds a directory of credentials for each TalosCluster, unless `--credentials-dir` names another. */
 export function credentialsHome({ environment }: Invocation): string {
-  return join(environment.homeDirectory, '.ichor', 'clusters');
+  return resolve(environment.workingDirectory, environment.homeDirectory, '.ichor', 'clusters');
 }
 
 /** The command that makes a shell's kubectl and ichor use this kubeconfig. */

@@ -1,10 +1,9 @@
 import { hash } from 'node:crypto';
 import type { Dirent } from 'node:fs';
 import { opendir, stat } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { gitTopOf, readLimited } from '../../../pkg/files/index.ts';
+import { gitTopOf, homeDirectory, readLimited } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { readClusterIdDigests } from '../../store/backup-keys.ts';
 import type { DocumentStore } from '../../store/index.ts';
@@ -128,7 +127,7 @@ async function listFiles({ roots, skips, limits = SEARCH_LIMITS }: Search): Prom
     seen.add(path);
     if (entry.isFile()) files.push(path);
     // Do not descend from the home directory, because most of its folders have nothing to do with the cluster.
-    if (!entry.isDirectory() || SKIPPED_FOLDERS.has(entry.name) || dirname(path) === homedir()) continue;
+    if (!entry.isDirectory() || SKIPPED_FOLDERS.has(entry.name) || dirname(path) === homeDirectory()) continue;
     if (depth < limits.depth) enter();
     else isComplete = false;
   }

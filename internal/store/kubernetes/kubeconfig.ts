@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { getCACertificates } from 'node:tls';
 import type { Cluster, KubeConfig } from '@kubernetes/client-node';
+import { homeDirectory } from '../../../pkg/files/index.ts';
 import {
   fromKubeconfig,
   type KubeClientOptions,
@@ -34,7 +34,7 @@ export interface LoadedKubeconfig {
 export function kubeconfigFiles({ kubeconfig, env, workingDirectory = '.' }: KubeconfigSource): string[] {
   if (kubeconfig !== undefined) return [resolve(workingDirectory, kubeconfig)];
   const listed = (env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
-  const paths = listed.length > 0 ? listed : [join(env.HOME ?? homedir(), '.kube', 'config')];
+  const paths = listed.length > 0 ? listed : [join(env.HOME ?? homeDirectory(), '.kube', 'config')];
   return paths.map((path) => resolve(workingDirectory, path)).filter((path) => existsSync(path));
 }
 
