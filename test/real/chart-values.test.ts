@@ -78,11 +78,24 @@ describeReal("the chart's conventional values", { programs: ['helm'] }, () => {
     expect(pod.spec.topologySpreadConstraints).toEqual([{ ...zone, labelSelector: { matchLabels: SELECTOR } }, rack]);
   });
 
+  it('write a standard label once if a discovery label replaces it', async () => {
+    const labels = { 'app.kubernetes.io/instance': 'monitoring', 'app.kubernetes.io/managed-by': 'true' };
+    const found = { enabled: true, labels };
+
+    const { get, pod } = await render({ serviceMonitor: found, prometheusRule: found, grafanaDashboard: found });
+
+    for (const kind of ['ServiceMonitor', 'PrometheusRule', 'ConfigMap']) {
+      expect(get(kind).metadata.labels).toMatchObject({ ...SELECTOR, ...labels });
+    }
+    expect(get('ServiceMonitor').spec.selector.matchLabels).toEqual(SELECTOR);
+    expect(pod.metadata.labels).toMatchObject(SELECTOR);
+  });
+
   it('rename every object, and every reference to one, with fullnameOverride', async () => {
     const text = await template({ ...EVERYTHING, fullnameOverride: 'keys' });
 
     expect(text).toContain('system:serviceaccount:default:keys');
-    expect(text.replaceAll('app.kubernetes.io/instance: "platform"', '')).not.toContain('platform');
+    expect(text.replaceAll(/app.kubernetes.io\/instance: "?platform/g, '')).not.toContain('platform');
   });
 
   it('give the alerts no link unless the troubleshooting page has a URL', async () => {

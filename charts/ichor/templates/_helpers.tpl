@@ -21,20 +21,17 @@ label that the chart sets.
 */}}
 {{- define "ichor.metadata" -}}
 {{- $values := .root.Values }}
-{{- $standard := include "ichor.labels" .root }}
+{{- $standard := include "ichor.labels" .root | fromYaml }}
 {{- $labels := dict }}
 {{- range list ($values.global).commonLabels $values.commonLabels .labels }}
 {{- if kindIs "map" . }}
 {{- range $key, $value := . }}
-{{- if not (hasKey (fromYaml $standard) $key) }}{{ $_ := set $labels $key (toString $value) }}{{ end }}
+{{- $_ := set $labels $key (toString $value) }}
 {{- end }}
 {{- end }}
 {{- end -}}
 labels:
-  {{- $standard | nindent 2 }}
-  {{- with mergeOverwrite $labels (.discoveryLabels | default dict) }}
-  {{- toYaml . | nindent 2 }}
-  {{- end }}
+  {{- mergeOverwrite $labels $standard (.discoveryLabels | default dict) | toYaml | nindent 2 }}
 {{- with mergeOverwrite (dict) ($values.commonAnnotations | default dict) (.annotations | default dict) }}
 annotations:
   {{- toYaml . | nindent 2 }}
