@@ -72,11 +72,14 @@ jobs:
             "oci-archive:ichor-$version-image.tar" "docker://$image:$version"
           helm push "ichor-chart-$version.tgz" "oci://$image/charts"
           printf 'image=%s\ndigest=%s\n' "$image" "$(cat "$RUNNER_TEMP/digest")" >> "$GITHUB_OUTPUT"
+      # A private repository can store attestations only on GitHub Enterprise Cloud.
       - uses: actions/attest-build-provenance@v3
+        continue-on-error: ${{ github.event.repository.private }}
         with:
           subject-name: ${{ steps.push.outputs.image }}
           subject-digest: ${{ steps.push.outputs.digest }}
       - uses: actions/attest-build-provenance@v3
+        continue-on-error: ${{ github.event.repository.private }}
         with:
           subject-checksums: SHA256SUMS
       - name: Create the release
