@@ -4,8 +4,9 @@ import { gitPattern, trackedByGit, workTreeOf } from './git.ts';
 import { makeFolder } from './make-folder.ts';
 
 const HEADER = '# Added by Ichor: these files may hold private keys.';
-const LOCAL_HEADER =
-  '# Created by Ichor, so that these rules move with the directory. To commit them, delete the next line.';
+const LOCAL_HEADER = '# Created by Ichor, so that these rules move with the directory.';
+/** Follows {@link LOCAL_HEADER} in a file that ignores itself. */
+const SELF_RULE = ' To commit them, delete the next line.\n/.gitignore';
 
 interface RuleFile {
   readonly path: string;
@@ -34,7 +35,7 @@ export async function excludeFromGit(
   const { shared, local } = files;
   const rules = lacking(local, rulesFor('', patterns));
   if (rules.length > 0 && (isMovable || local.state === 'ours') && (await isEditable(files)))
-    await append(local, local.state === 'missing' ? [LOCAL_HEADER, '/.gitignore', HEADER, ...rules] : rules);
+    await append(local, local.state === 'missing' ? [LOCAL_HEADER + SELF_RULE, HEADER, ...rules] : rules);
   if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, patterns)]);
 }
 
@@ -52,6 +53,12 @@ export async function excludeWhereverMoved(directory: string, patterns: readonly
   if (rules.length === 0) return;
   if (shared !== undefined) await append(shared, rules.map(anywhere));
   else if (local.state !== 'unusable') await append(local, [HEADER, ...rules]);
+}
+
+/** Makes git ignore `patterns` anywhere in the work tree of `directory`, if it has one. Creates no file in it. */
+export async function excludeInWorkTree(directory: string, patterns: readonly string[]): Promise<void> {
+  const { shared } = await ruleFiles(directory);
+  if (shared !== undefined) await append(shared, [HEADER, ...rulesFor('', patterns).map(anywhere)]);
 }
 
 /**
@@ -78,13 +85,34 @@ export async function endTemporaryExclusion(directory: string, patterns: readonl
 export async function stopExcludingFromGit(directory: string, pattern: string): Promise<void> {
   const files = await ruleFiles(directory);
   const { shared, local } = files;
-  const without = ({ text }: RuleFile, prefix: string): string =>
-    text
-      .split('\n')
-      .filter((line) => !rulesFor(prefix, [pattern]).includes(line.trimEnd()))
-      .join('\n');
+  const without = ({ text }: RuleFile, prefix: string): string => {
+    const [before, added] = splitAtHeader(text);
+    const kept = added.split('\n').filter((line) => !rulesFor(prefix, [pattern]).includes(line.trimEnd()));
+    return before + kept.join('\n');
+  };
   if (shared !== undefined) await rewrite(shared, without(shared, shared.prefix));
   if (without(local, '') !== local.text && (await isEditable(files))) await rewrite(local, without(local, ''));
+}
+
+/**
+ * Lets git see the `.gitignore` that Ichor created in `directory`, because its owner may add rules that a clone needs.
+ * Below the top of a work tree, a file that ignores itself stays hidden. A tracked file is never changed.
+ */
+export async function revealOwnIgnoreFile(directory: string): Promise<void> {
+  const files = await ruleFiles(directory);
+  const { shared, local } = files;
+  const revealed = local.text.replace(SELF_RULE, '').replace(SELF_RULE.replace('\n', '\r\n'), '');
+  const staysHidden = shared !== undefined && shared.prefix !== '' && revealed !== local.text;
+  if (local.state !== 'ours' || staysHidden || !(await isEditable(files))) return;
+  // Until the file is committed, `git clean` removes it. Its rules must outlast that.
+  if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, addedPatterns(local))]);
+  await rewrite(local, revealed);
+}
+
+/** The patterns in the `.gitignore` that Ichor created in `directory`. Empty if there is no such file. */
+export async function ownIgnorePatterns(directory: string): Promise<string[]> {
+  const { local } = await ruleFiles(directory);
+  return local.state === 'ours' ? addedPatterns(local) : [];
 }
 
 /** Removes the `.gitignore` that {@link excludeFromGit} created, if no other file is left for it to protect. */
@@ -108,14 +136,24 @@ async function ruleFiles(directory: string): Promise<RuleFiles> {
   if (!facts.isFile() || facts.uid !== (process.getuid?.() ?? facts.uid))
     return { shared, local: { path, text: '', state: 'unusable' } };
   const { text } = await read(path);
-  const isOurs = text.startsWith(LOCAL_HEADER) && text.includes('\n/.gitignore');
-  return { shared, local: { path, text, state: isOurs ? 'ours' : 'theirs' } };
+  return { shared, local: { path, text, state: text.includes(LOCAL_HEADER) ? 'ours' : 'theirs' } };
 }
 
 /** Whether the `.gitignore` is Ichor's to write. That at the top of a work tree is left for the owner to create. */
 async function isEditable({ shared, local }: RuleFiles): Promise<boolean> {
   const isOurs = local.state === 'ours' || (local.state === 'missing' && shared?.prefix !== '');
   return isOurs && (await trackedByGit(dirname(local.path), ['.gitignore'])).length === 0;
+}
+
+/** Ichor only appends, so whatever precedes its header is the owner's. */
+function splitAtHeader(text: string): [before: string, added: string] {
+  const start = text.includes(HEADER) ? text.indexOf(HEADER) : text.length;
+  return [text.slice(0, start), text.slice(start)];
+}
+
+function addedPatterns({ text }: RuleFile): string[] {
+  const [, added] = splitAtHeader(text);
+  return added.split(/\r?\n/).flatMap((line) => (line.startsWith('/') ? [line.slice(1)] : []));
 }
 
 function rulesFor(prefix: string, patterns: readonly string[]): string[] {

@@ -61,14 +61,23 @@ export async function trackedByGit(directory: string, names: readonly string[]):
  */
 export async function gitCanReplace(directory: string, name: string): Promise<boolean> {
   if ((await workTreeOf(directory)) === undefined) return false;
-  const ask = (...args: string[]): Promise<string | undefined> =>
-    new Promise((done) => {
-      execFile('git', args, { cwd: directory, timeout: GIT_TIMEOUT_MS }, (error, stdout) =>
-        done(error === null ? stdout : undefined),
-      );
-    });
-  if ((await ask('check-ignore', '--quiet', '--', `./${name}`)) === undefined) return true;
-  return (await ask('--literal-pathspecs', 'rev-list', '--all', '--full-history', '-1', '--', name)) !== '';
+  if (!(await isIgnoredByGit(directory, name))) return true;
+  return (await ask(directory, '--literal-pathspecs', 'rev-list', '--all', '--full-history', '-1', '--', name)) !== '';
+}
+
+/** Whether git confirms that it ignores a file. It never ignores a tracked one. */
+export async function isIgnoredByGit(directory: string, name: string): Promise<boolean> {
+  if ((await workTreeOf(directory)) === undefined) return false;
+  return (await ask(directory, 'check-ignore', '--quiet', '--', `./${name}`)) !== undefined;
+}
+
+/** The output of git, or `undefined` if it fails. */
+function ask(directory: string, ...args: string[]): Promise<string | undefined> {
+  return new Promise((done) => {
+    execFile('git', args, { cwd: directory, timeout: GIT_TIMEOUT_MS }, (error, stdout) =>
+      done(error === null ? stdout : undefined),
+    );
+  });
 }
 
 /** The work tree that holds `directory`, if there is one. Does not need the git program. */

@@ -1,11 +1,14 @@
 // The public API of this package.
-export { gitCanReplace, gitPattern, gitTopOf, trackedByGit, visibleToGit } from './git.ts';
+export { gitCanReplace, gitPattern, gitTopOf, isIgnoredByGit, trackedByGit, visibleToGit } from './git.ts';
 export {
   endTemporaryExclusion,
   excludeFromGit,
+  excludeInWorkTree,
   excludeTemporarily,
   excludeWhereverMoved,
+  ownIgnorePatterns,
   removeOwnIgnoreFile,
+  revealOwnIgnoreFile,
   stopExcludingFromGit,
 } from './git-ignore.ts';
 export { homeDirectory } from './home-directory.ts';

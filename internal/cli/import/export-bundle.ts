@@ -15,8 +15,8 @@ import {
   type ExportOptions,
   exportBundle,
   exportClusterApi,
-  writeExport,
 } from '../../operations/export/export-bundle.ts';
+import { ignoredExportNotes, writeDefaultExport, writeExport } from '../../operations/export/export-file.ts';
 import { checkOverwrite, type EarlierExport } from '../../operations/export/overwrite.ts';
 import type { RecoveryBundle } from '../../operations/export/recovery.ts';
 import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
@@ -85,9 +85,9 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     return 'ok';
   }
   const kept = (await earlier?.keepBeside(exported)) ?? [];
-  await writeExport(path, exported, options.to === undefined);
-  warnIfPiped(invocation, path, encrypted);
-  const notes = [...missing, ...kept, ...((await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [])];
+  await saveFile(invocation, path, exported, cluster);
+  const saved = (await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [];
+  const notes = [...missing, ...kept, ...saved, ...(await ignoredExportNotes(path, exported))];
   for (const note of notes) output.say(`note: ${note}`);
   await output.result(
     {
@@ -108,9 +108,20 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
+async function saveFile(
+  invocation: Invocation,
+  path: string,
+  exported: ExportedBundle,
+  { directory }: OpenedTarget | DeletedCluster,
+): Promise<void> {
+  if (invocation.options.to !== undefined) return writeExport(path, exported);
+  await writeDefaultExport(path, exported, directory);
+  warnIfPiped(invocation, path, exported.encrypted);
+}
+
 /** A pipe or a redirection gets only the message, which the user may take for the keys. */
-function warnIfPiped({ options, environment, output }: Invocation, path: string, encrypted: boolean): void {
-  if (options.to !== undefined || environment.stdout.isTerminal || output.format !== 'text') return;
+function warnIfPiped({ environment, output }: Invocation, path: string, encrypted: boolean): void {
+  if (environment.stdout.isTerminal || output.format !== 'text') return;
   printLine(
     environment.stderr,
     `warning: the keys went to ${path}${encrypted ? '' : ' (NOT encrypted)'}, not to standard output. To name the file, use --to FILE. To pipe the keys, use --to - --format talosctl.`,

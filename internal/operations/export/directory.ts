@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { isRepair } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
-import { excludeFromGit, gitCanReplace, gitPattern, trackedByGit } from '../../../pkg/files/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import type { Attachments } from '../../store/attachments.ts';
 import { EXPORT_MARKER } from '../../store/directory/layout.ts';
@@ -16,9 +15,8 @@ import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
 import { readSources } from '../restore/sources.ts';
 import { outdatedWarning, pendingNotes } from './completeness.ts';
 import { type ExportOptions, exportDocument } from './export-bundle.ts';
+import { whyCopyStays } from './export-file.ts';
 import { exportStore, type StoreExport } from './write-export.ts';
-
-const COPY_STAYS = 'Ichor keeps its copy of the new keys until you export without --to, or outside the repository';
 
 interface ClusterDirectory {
   readonly store: ClusterStore;
@@ -46,8 +44,8 @@ export async function backUpDirectory(store: EmbeddedStore, options: ExportOptio
       try {
         if (changedAt !== undefined) await writeMarker(store.directory, changedAt, lasting);
         const hasCopy = (await store.kept.copies()).length > 0;
-        const risk = hasCopy ? await riskFromGit(options.path) : undefined;
-        if (risk !== undefined) return [...notes, `${risk}. ${COPY_STAYS}`];
+        const why = hasCopy ? await whyCopyStays(options.path, exported, store.directory) : undefined;
+        if (why !== undefined) return [...notes, why];
         if (changedAt !== undefined || hasCopy) await store.kept.recordExport(options.path, document);
         return notes;
       } catch (error) {
@@ -55,21 +53,6 @@ export async function backUpDirectory(store: EmbeddedStore, options: ExportOptio
       }
     },
   };
-}
-
-/** How git could destroy an export, which must then not replace the spare copy. */
-async function riskFromGit(path: string): Promise<string | undefined> {
-  const [folder, name] = [dirname(path), basename(path)];
-  if (await gitCanReplace(folder, name)) {
-    return (await trackedByGit(folder, [name])).length > 0
-      ? 'git tracks this file, so a checkout could undo the export'
-      : 'git clean or a checkout could remove this file';
-  }
-  // The owner's own rule may not be committed, and a reset would then take it back.
-  return excludeFromGit(folder, [gitPattern(name)]).then(
-    () => undefined,
-    () => 'git clean could remove this file, because .git/info/exclude cannot be written',
-  );
 }
 
 /** Exports the newer copy if there is one. An outdated bundle's recipients get no key that they lack. */

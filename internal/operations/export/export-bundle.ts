@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import { type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import {
   type BundleDocument,
@@ -13,10 +12,8 @@ import {
 } from '../../../pkg/bundle/index.ts';
 import type { CaTarget } from '../../../pkg/pki/index.ts';
 import type { Inventory } from '../../rotation/history/custody.ts';
-import { EXPORT_PATTERN } from '../../store/directory/git-guard.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
-import { writeIgnored, writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
 import { clusterApiSecrets } from './cluster-api.ts';
 import { inventoryOf, inventoryOfExport } from './inventory.ts';
 
@@ -94,16 +91,6 @@ export async function exportDocument(document: BundleDocument, options: ExportOp
     inventory,
     ...fingerprintsOf(document.bundle),
   };
-}
-
-/**
- * Writes an export with mode 0600, and keeps a plain one out of git. Git also ignores an encrypted one that Ichor has
- * named, so that `git clean` leaves it.
- */
-export function writeExport(path: string, { bytes, encrypted }: ExportedBundle, isDefaultName = false): Promise<void> {
-  if (isDefaultName)
-    return writeIgnored(path, bytes, { named: [EXPORT_PATTERN], plain: encrypted ? [] : [basename(path)] });
-  return encrypted ? writePrivateFile(path, bytes) : writeKeyFile(path, bytes);
 }
 
 async function exportPlain(

@@ -174,7 +174,7 @@ describe('mergeIntoHome, which merges a cluster’s credentials into the user’
     assert.equal(statSync(at('second')).mode & 0o777, 0o640);
     const backup = readdirSync(home.path).find((name) => name.startsWith('second.backup-')) ?? '';
     assert.equal(readFileSync(at(backup), 'utf8'), mine(old.source.kubeconfig));
-    assert.equal(readdirSync(home.path).filter((name) => name !== '.gitignore').length, 6);
+    assert.equal(readdirSync(home.path).length, 6);
   });
 
   it('updates every file in KUBECONFIG that lists the cluster, and adds no duplicate admin user', async () => {

@@ -5,7 +5,7 @@ import { OperationError } from '../error.ts';
 import { adminsOf, clustersTrusting, readEntries } from './kubeconfig-entries.ts';
 import { updateExistingEntries, updateKubeconfig, withCurrentContext } from './kubeconfig-text.ts';
 import { kubeContexts, outdatedContexts, talosContexts } from './outdated-contexts.ts';
-import { backUp, readPrivateFile, updateUserFile } from './private-file.ts';
+import { backUpUserFile, readPrivateFile, updateUserFile } from './private-file.ts';
 import { adminContextOf, contextsOf, updateTalosconfig, withSelectedContext } from './talosconfig-text.ts';
 
 /** The cluster's credentials as text. */
@@ -57,7 +57,7 @@ export async function mergeIntoHome(
   ];
   for (const { file, text } of merged) {
     if (text === (await readPrivateFile(file.path))) continue;
-    await backUp(file.path);
+    await backUpUserFile(file.path);
     await updateUserFile(file.path, text);
   }
   return merged.map(({ file }) => file);

@@ -35,14 +35,10 @@ export async function writeKeyFile(path: string, content: Content): Promise<void
 
 /**
  * As {@link writeKeyFile}, for a file that Ichor names, and that its owner may therefore not know of. Git still ignores it
- * if its folder is renamed, or joins a repository later. `pattern` must match only names that Ichor gives.
+ * if its folder is renamed, or joins a repository later.
  */
-export async function writeSideFile(
-  path: string,
-  content: Content,
-  pattern: string = gitPattern(basename(path)),
-): Promise<void> {
-  await writeIgnored(path, content, { named: [pattern], plain: [basename(path)] });
+export async function writeSideFile(path: string, content: Content): Promise<void> {
+  await writeIgnored(path, content, { named: [gitPattern(basename(path))], plain: [basename(path)] });
 }
 
 /** As {@link writePrivateFile}, once git has these rules for the file's folder. */
@@ -65,11 +61,21 @@ export async function updateUserFile(path: string, text: string): Promise<void> 
  * Copies `from` to `PATH.backup-HASH`, unless it is missing or empty. The name depends on the content, so no backup ever
  * replaces a different one.
  */
-export async function backUp(path: string, from: string = path): Promise<void> {
+export function backUp(path: string, from: string = path): Promise<void> {
+  return writeBackup(path, from, 'named');
+}
+
+/** As {@link backUp}, but creates no `.gitignore`, because `KUBECONFIG` may list every file of the user's folder. */
+export function backUpUserFile(path: string): Promise<void> {
+  return writeBackup(path, path, 'inWorkTree');
+}
+
+async function writeBackup(path: string, from: string, rule: 'named' | 'inWorkTree'): Promise<void> {
   const bytes = (await isPlainFileThere(from)) ? await readFile(from) : undefined;
   if (bytes === undefined || bytes.length === 0) return;
   const backup = `${path}.backup-${createHash('sha256').update(bytes).digest('hex').slice(0, 12)}`;
-  await writeSideFile(backup, bytes, `${gitPattern(basename(path))}.backup-${ID_PATTERN}`);
+  const pattern = `${gitPattern(basename(path))}.backup-${ID_PATTERN}`;
+  await writeIgnored(backup, bytes, { [rule]: [pattern], plain: [basename(backup)] });
 }
 
 async function writeAtomically(path: string, content: Content, mode: number): Promise<void> {

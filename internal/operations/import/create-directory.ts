@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type BundleDocument, BundleError, createEnvelope } from '../../../pkg/bundle/index.ts';
 import { documentPath, sealDocument } from '../../store/directory/document-files.ts';
-import { renewGitRules } from '../../store/directory/git-guard.ts';
+import { letIntoGit, renewGitRules } from '../../store/directory/git-guard.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT, HISTORY_DOCUMENT, isDocumentName } from '../../store/documents.ts';
 import { findBundle } from '../../store/index.ts';
 import { mergeDocuments } from '../../store/merge-documents.ts';
@@ -9,7 +9,8 @@ import { recordOwner } from '../../store/owner.ts';
 import { readExport, withEncryptionPatch } from '../../store/read-export.ts';
 import { OperationError } from '../error.ts';
 import { recordImported } from '../export/directory.ts';
-import { type ExportedBundle, exportDocument, writeExport } from '../export/export-bundle.ts';
+import { type ExportedBundle, exportDocument } from '../export/export-bundle.ts';
+import { writeExport } from '../export/export-file.ts';
 import { isPlainFileThere, readPrivateFile, writeKeyFile } from '../handoff/private-file.ts';
 import { type Origin, writeOrigin } from './origin.ts';
 
@@ -83,6 +84,8 @@ async function restore(
     await mergeDocuments(documentsIn(files), new Map([[HISTORY_DOCUMENT, history]]), document.bundle);
   if (files.has(ENCRYPTION_PATCH_DOCUMENT)) await recordOwner(documentsIn(files), document.bundle);
   for (const [name, text] of files) await writeKeyFile(pathOf(name), await sealDocument(envelope, pathOf(name), text));
+  if (whole.encrypted && files.has(ENCRYPTION_PATCH_DOCUMENT))
+    await letIntoGit(directory, pathOf(ENCRYPTION_PATCH_DOCUMENT));
   await recordImported(directory, documents);
   return { ...whole, bytes };
 }

@@ -32,7 +32,7 @@ import {
 import { setAsideDamaged } from './damaged-files.ts';
 import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
-import { guardRecords, isInUse, keepStoreOutOfGit, letIntoGit, releaseRecords, renewGitRules } from './git-guard.ts';
+import { guardRecords, keepStoreOutOfGit, letIntoGit, releaseRecords, reviewGitRules } from './git-guard.ts';
 import { isUnknownBundle, keptKeys } from './kept-keys.ts';
 import { writeLaterOutcomes } from './later-outcomes.ts';
 import { credentialPath, EXPORT_MARKER } from './layout.ts';
@@ -109,13 +109,14 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
   const uid = options.uid ?? process.getuid?.();
   const found = await inspectDirectory(files, { directory: options.directory, uid });
   const { guardsGit = options.files === undefined } = options;
-  if (guardsGit && (await isInUse(options.directory))) await renewGitRules(options.directory, found);
+  const gitNotes = guardsGit ? await reviewGitRules(options.directory, found) : [];
   const plain = found.isEncrypted ? await plainKeyDocuments(files, options.directory) : [];
   const notes = plain.map(
     (path) =>
       `${path} holds plain keys, although the bundle is encrypted. The next rotation or config apply encrypts it`,
   );
-  return new DirectoryStore({ ...options, guardsGit }, files, { ...found, repairs: [...found.repairs, ...notes] });
+  const repairs = [...found.repairs, ...gitNotes, ...notes];
+  return new DirectoryStore({ ...options, guardsGit }, files, { ...found, repairs });
 }
 
 class DirectoryStore implements EmbeddedStore {

@@ -4,10 +4,15 @@ import { basename, dirname, join, relative, sep } from 'node:path';
 import {
   endTemporaryExclusion,
   excludeFromGit,
+  excludeInWorkTree,
   excludeTemporarily,
   excludeWhereverMoved,
   gitPattern,
+  gitTopOf,
+  isIgnoredByGit,
   makeFolder,
+  ownIgnorePatterns,
+  revealOwnIgnoreFile,
   stopExcludingFromGit,
   visibleToGit,
 } from '../../../pkg/files/index.ts';
@@ -23,6 +28,8 @@ export interface GitRules {
   readonly ignore?: readonly string[];
   /** Patterns of names that only Ichor gives. They stay ignored if the directory is renamed, or joins git later. */
   readonly named?: readonly string[];
+  /** As `named`, in a folder that must not get a `.gitignore`. Outside a work tree, these get no rule. */
+  readonly inWorkTree?: readonly string[];
   /** Whether to give the directory a `.gitignore` for `ignore`, if it has none. `named` implies that. */
   readonly isMovable?: boolean;
   /** Files that will hold plain keys. Git must confirm that it ignores them. */
@@ -58,7 +65,8 @@ export async function keepOutOfGit(directory: string, rules: GitRules): Promise<
 }
 
 async function addRules(directory: string, rules: Omit<GitRules, 'plain'>): Promise<void> {
-  const { ignore = [], named = [], isMovable } = rules;
+  const { ignore = [], named = [], inWorkTree = [], isMovable } = rules;
+  if (inWorkTree.length > 0) await excludeInWorkTree(directory, inWorkTree);
   if (named.length > 0) await excludeWhereverMoved(directory, [...named, TEMPORARY_PATTERN]);
   await excludeFromGit(directory, [...ignore, TEMPORARY_PATTERN], isMovable);
 }
@@ -133,6 +141,7 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
   // The bundle's temporary file is beside it.
   if (!isInside && !bundle.isEncrypted)
     await excludeWhereverMoved(dirname(join(directory, bundle.bundleName)), [TEMPORARY_PATTERN]);
+  await revealOwnIgnoreFile(directory);
 }
 
 function credentialsIn(directory: string): string[] {
@@ -157,12 +166,35 @@ function hasRecord(directory: string): boolean {
   return RECORDS.some((name) => existsSync(join(directory, name)));
 }
 
-/** Whether Ichor has written to a cluster directory. Opening any other must not change it. */
-export async function isInUse(directory: string): Promise<boolean> {
+/**
+ * Updates the git ignore rules of a cluster directory that is being opened, and returns notes for the user. A directory
+ * that Ichor has never written to gets no new rule. Never fails.
+ */
+export async function reviewGitRules(directory: string, bundle: Bundle): Promise<string[]> {
+  const path = join(directory, bundle.bundleName);
+  if (await isInUse(directory)) await renewGitRules(directory, bundle);
+  else if (bundle.isEncrypted) await letIntoGit(directory, path);
+  await revealTopIgnoreFile(directory);
+  const pattern = gitPattern(bundle.bundleName);
+  const hasRule = bundle.isEncrypted && (await ownIgnorePatterns(directory)).includes(pattern);
+  if (!hasRule || !(await isIgnoredByGit(directory, bundle.bundleName))) return [];
+  const rules = join(directory, '.gitignore');
+  return [`git ignores ${path}, although it is encrypted. To commit it, delete the line /${pattern} from ${rules}`];
+}
+
+/** Lets git see a `.gitignore` of Ichor's whose folder has since become the top of this work tree. Never fails. */
+export async function revealTopIgnoreFile(directory: string): Promise<void> {
+  const top = await gitTopOf(directory).catch(() => undefined);
+  if (top !== undefined) await revealOwnIgnoreFile(top).catch(() => undefined);
+}
+
+/** Whether Ichor has written to a cluster directory. */
+async function isInUse(directory: string): Promise<boolean> {
   const names = await readdir(join(directory, 'documents')).catch(() => []);
   return (
     ['operations', ORIGIN_NAME, ...RECORDS].some((name) => existsSync(join(directory, name))) ||
-    names.some((name) => isUnexportedCopy(name) || isKeyDocument(name))
+    names.some((name) => isUnexportedCopy(name) || isKeyDocument(name)) ||
+    (await ownIgnorePatterns(directory)).includes('lock/')
   );
 }
 
