@@ -24,6 +24,14 @@ describe('the nightly jobs', () => {
     expect(new Set(names).size).toBe(names.length);
   });
 
+  it("give each of the VM's files more time than it gives its own set-up and tests", () => {
+    for (const { name, limitMs } of jobs.get('vm')) {
+      const own = read(name).match(/(?<=^ {2}\}, )[\d_]+/gm);
+
+      expect(limitMs, name).toBeGreaterThan(own.reduce((sum, ms) => sum + Number(ms.replaceAll('_', '')), 0));
+    }
+  });
+
   it('are all in the workflow', () => {
     const scheduled = Object.values(parse(read('.github/workflows/nightly.yaml')).jobs).flatMap(
       ({ strategy, steps }) => strategy?.matrix.job ?? steps.at(-1).run.split(' ').at(-1),

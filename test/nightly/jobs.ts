@@ -6,6 +6,8 @@ import type { Step } from './step.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const LIMIT_MS = 45 * 60_000;
+/** An emulated VM may take an hour to start, and its tests almost another. */
+const VM_LIMIT_MS = 120 * 60_000;
 const TALOS_JOBS = 4;
 
 /** The files of `npm run test:real` that use no program of Kubernetes, so that a newer one would tell nothing new. */
@@ -35,15 +37,15 @@ export function jobsWith(search: SearchOptions): Map<string, Step[]> {
       onTalos.filter((_step, index) => index % TALOS_JOBS === job),
     ]),
     ['matrix', filesOf('matrix').flatMap(partsOfMatrix)],
-    ['vm', filesOf('vm')],
+    ['vm', filesOf('vm', VM_LIMIT_MS)],
   ]);
 }
 
-function filesOf(project: string): Step[] {
+function filesOf(project: string, limitMs = LIMIT_MS): Step[] {
   const { include, exclude = [] } = config.test.projects.find(({ test }) => test.name === project).test;
   return globSync(include, { cwd: ROOT, exclude })
     .sort()
-    .map((name) => ({ name, command: ['vitest', 'run', '--project', project, join(ROOT, name)], limitMs: LIMIT_MS }));
+    .map((name) => ({ name, command: ['vitest', 'run', '--project', project, join(ROOT, name)], limitMs }));
 }
 
 function partsOfMatrix(file: Step): Step[] {

@@ -71,14 +71,21 @@ function kernelCommandLine(network: ClusterNetwork, { name, address }: RigMachin
 }
 
 /**
- * Builds the QEMU command line. It uses software emulation, because CI hosts have no KVM, and a Westmere CPU, which is
- * the cheapest one to emulate that has AES.
+ * The start of a QEMU command line. QEMU uses KVM if it can, and otherwise emulates. A Westmere CPU is the cheapest one
+ * to emulate that has AES.
  */
+export function qemuIn(packages: string): string[] {
+  return [
+    ...packaged(packages, 'usr/bin/qemu-system-x86_64'),
+    ...['qemu', 'seabios'].flatMap((firmware) => ['-L', join(packages, 'usr/share', firmware)]),
+    ...'-nodefaults -display none -serial stdio -accel kvm -accel tcg,thread=multi -cpu Westmere'.split(' '),
+  ];
+}
+
 function qemu(parts: VmParts, { disk, commandLine, tap }: Record<'disk' | 'commandLine' | 'tap', string>): string[] {
   return [
-    ...packaged(parts.packages, 'usr/bin/qemu-system-x86_64'),
-    ...['qemu', 'seabios'].flatMap((firmware) => ['-L', join(parts.packages, 'usr/share', firmware)]),
-    ...'-nodefaults -display none -serial stdio -accel tcg,thread=multi -cpu Westmere -smp 2 -m 4096'.split(' '),
+    ...qemuIn(parts.packages),
+    ...['-smp', '2', '-m', '4096'],
     ...['-uuid', '3f8a1c52-0000-4000-8000-000000000001', '-device', 'virtio-rng-pci'],
     ...['-kernel', parts.kernel, '-initrd', parts.initramfs, '-append', commandLine],
     ...['-drive', `file=${disk},if=virtio,format=raw,cache=unsafe`],
