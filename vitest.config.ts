@@ -38,7 +38,7 @@ const SHARED_CLUSTER = 'test/real/talos.test.ts';
 
 /** Each has its own nightly job: the matrix takes hours, and the VM needs a Debian host. */
 const MATRIX = 'test/e2e/rotate-matrix.test.ts';
-const VM = 'test/e2e/vm.test.ts';
+const VM = ['test/e2e/vm*.test.ts', 'test/talos/cgroup-v2/*.test.ts'];
 
 const REAL = ['test/real/**/*.test.ts', 'test/integration/{bundle,kube,pki}/**/*.test.ts'];
 
@@ -90,9 +90,9 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
   },
   { name: 'enumeration', include: [ENUMERATION], globalSetup: ['./test/simulation/enumeration-beside.ts'] },
   { name: 'integration', include: ['test/{tools,integration}/**/*.test.ts'], exclude: REAL, ...ONE_AT_A_TIME },
-  { name: 'nightly', include: ['test/{conformance,talos,e2e}/**/*.test.ts'], exclude: [MATRIX, VM], ...ONE_AT_A_TIME },
+  { name: 'nightly', include: ['test/{conformance,talos,e2e}/**/*.test.ts'], exclude: [MATRIX, ...VM], ...ONE_AT_A_TIME },
   { name: 'matrix', include: [MATRIX], ...ONE_AT_A_TIME },
-  { name: 'vm', include: [VM], ...ONE_AT_A_TIME },
+  { name: 'vm', include: VM, ...ONE_AT_A_TIME },
 ];
 
 export default defineConfig({
