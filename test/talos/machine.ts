@@ -2,7 +2,14 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toolPath } from '../tools/tools.ts';
-import { type CgroupVersion, cgroupMemory, cgroupProcesses, killCgroup, v1Hierarchies } from './host/cgroups.ts';
+import {
+  type CgroupVersion,
+  cgroupDirectories,
+  cgroupMemory,
+  cgroupProcesses,
+  killCgroup,
+  v1Hierarchies,
+} from './host/cgroups.ts';
 import { addressOf, attachMachine, isPlugged, namespaceOf, plugMachine } from './host/network.ts';
 import { launch } from './launch.ts';
 import { cgroupOf, machineDirectory } from './layout.ts';
@@ -135,10 +142,12 @@ export function openMachine(record: ClusterRecord, name: string, number: number,
   return record.vm === undefined ? machine : asVm(machine, record, record.vm, cgroups);
 }
 
-function launchSupervisor(record: ClusterRecord, name: string, cgroups: CgroupVersion): void {
+/** Starts the process that boots a machine. On cgroup v2 it gets a group of its own, beside that of each boot. */
+export function launchSupervisor(record: ClusterRecord, name: string, cgroups: CgroupVersion): void {
   const directory = machineDirectory(record.directory, name);
+  const group = cgroupOf(record.name, name);
   launch({
-    group: cgroupOf(record.name, name),
+    group: cgroups === 2 ? `${group}/supervisor` : group,
     cgroups,
     command: ['bash', join(import.meta.dirname, 'node/supervisor.sh')],
     log: join(directory, 'supervisor.log'),
@@ -150,6 +159,7 @@ function launchSupervisor(record: ClusterRecord, name: string, cgroups: CgroupVe
       MACHINE_DIR: directory,
       MACHINE_NETNS: namespaceOf({ cluster: record.name, index: record.index }, name),
       V1_HIERARCHIES: cgroups === 1 ? v1Hierarchies().join(' ') : '',
+      V2_GROUP: cgroups === 2 ? cgroupDirectories(cgroups, group).join(' ') : '',
       HIDE_STATE: record.hidesState ? 'yes' : '',
     },
   });

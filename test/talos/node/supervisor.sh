@@ -31,9 +31,19 @@ while :; do
     hider=$!
   fi
 
+  isolate=(--cgroup)
+  if [ -n "${V2_GROUP:-}" ]; then
+    # A v2 group either has processes or delegates its controllers. So each boot gets a new one, which only its first
+    # process enters. Removing the cluster removes any earlier group that is still busy now.
+    find "$V2_GROUP" -type d -path "$V2_GROUP/boot-*" -delete
+    group=$V2_GROUP/boot-$(cat "$MACHINE_DIR/boot_id")
+    mkdir "$group"
+    isolate=(env "CGROUPS=$group" bash "$RIG_DIR/enter.sh" unshare --cgroup)
+  fi
+
   # In the background, because bash comments on signals in the foreground.
   nsenter --net="$MACHINE_NETNS" \
-    unshare --mount --uts --ipc --pid --cgroup --fork --propagation private \
+    unshare --mount --uts --ipc --pid --fork --propagation private "${isolate[@]}" \
     bash "$RIG_DIR/init.sh" >>"$MACHINE_DIR/console.log" 2>&1 &
   wait $!
   code=$?

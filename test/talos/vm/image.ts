@@ -90,25 +90,31 @@ async function convertToMetal(root: string, packages: string, talos: string): Pr
 }
 
 async function writeInitramfs(out: string, tree: string, root: string, packages: string): Promise<void> {
-  const busybox = join(packages, 'usr/bin/busybox');
-  for (const path of ['modules', 'proc', 'sys', 'dev', 'root']) await mkdir(join(tree, path), { recursive: true });
-  await placeProgram(busybox, join(tree, 'busybox'));
+  for (const path of ['proc', 'sys', 'dev', 'root']) await mkdir(join(tree, path), { recursive: true });
   await placeProgram(join(import.meta.dirname, 'init.sh'), join(tree, 'init'));
   await placeProgram(toolPath('talos-init'), join(tree, 'talos-init'));
-  for (const [index, module] of (await modulesInLoadOrder(packages)).entries()) {
+  // Decompression is slow on an emulated processor, and lz4 is the cheapest.
+  const squash = [root, join(tree, 'rootfs.sqsh'), '-all-root', '-comp', 'lz4', '-quiet', '-no-progress'];
+  await runPackaged(packages, 'usr/bin/mksquashfs', squash);
+  await packInitramfs(out, tree, packages, MODULES);
+}
+
+/** Adds busybox and these kernel modules to `tree`, and packs it. The modules' names give the order to load them in. */
+export async function packInitramfs(out: string, tree: string, packages: string, modules: string[]): Promise<void> {
+  const busybox = join(packages, 'usr/bin/busybox');
+  await placeProgram(busybox, join(tree, 'busybox'));
+  await mkdir(join(tree, 'modules'));
+  for (const [index, module] of (await modulesInLoadOrder(packages, modules)).entries()) {
     const file = join(tree, 'modules', `${100 + index}-${basename(module)}`);
     await copyFile(module, file);
     await output(busybox, ['unxz', file]);
   }
-  // Decompression is slow on an emulated processor, and lz4 is the cheapest.
-  const squash = [root, join(tree, 'rootfs.sqsh'), '-all-root', '-comp', 'lz4', '-quiet', '-no-progress'];
-  await runPackaged(packages, 'usr/bin/mksquashfs', squash);
   const input = (await readdir(tree, { recursive: true })).sort().join('\n');
   await output(busybox, ['cpio', '-o', '-H', 'newc', '-F', out], { cwd: tree, input });
 }
 
-async function modulesInLoadOrder(packages: string): Promise<string[]> {
-  const args = ['--dirname', join(packages, 'usr'), '--set-version', KERNEL, '--show-depends', '--all', ...MODULES];
+async function modulesInLoadOrder(packages: string, modules: string[]): Promise<string[]> {
+  const args = ['--dirname', join(packages, 'usr'), '--set-version', KERNEL, '--show-depends', '--all', ...modules];
   const listed = await runPackaged(packages, 'usr/sbin/modprobe', args);
   return [...new Set([...listed.matchAll(/^insmod (\S+)/gm)].flatMap(([, file]) => file ?? []))];
 }

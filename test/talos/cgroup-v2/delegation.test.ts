@@ -1,0 +1,55 @@
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { expect, it } from 'vitest';
+import { ROOT } from '../../architecture/sources.ts';
+import { folderOf } from '../../support/folder.ts';
+import { describeReal } from '../../support/real.ts';
+import { output } from '../../support/run.ts';
+import { toolPath } from '../../tools/tools.ts';
+import { placeProgram } from '../build/files.ts';
+import { packInitramfs } from '../vm/image.ts';
+import { qemuIn } from '../vm/machine.ts';
+import { ensureVmPackages, KERNEL } from '../vm/packages.ts';
+
+const SHARES = { usr: '/usr', checkout: ROOT, node: dirname(process.execPath) };
+
+/** Boots a guest that runs `power-cycles.ts`, and returns its console output. */
+async function runGuest(): Promise<string> {
+  const packages = await ensureVmPackages();
+  await using folder = await folderOf({});
+  const [tree, initramfs] = [join(folder.path, 'tree'), join(folder.path, 'initramfs')];
+  await placeProgram(join(import.meta.dirname, 'host.sh'), join(tree, 'init'));
+  await placeProgram(join(import.meta.dirname, 'machined.sh'), join(tree, 'rootfs/sbin/init'));
+  await placeProgram(join(packages, 'usr/bin/busybox'), join(tree, 'rootfs/busybox'));
+  await placeProgram(toolPath('rig-pivot'), join(tree, 'tools/rig-pivot'));
+  for (const path of 'proc sys dev run system tmp var opt'.split(' ')) await mkdir(join(tree, 'rootfs', path));
+  await packInitramfs(initramfs, tree, packages, ['overlay', '9p', '9pnet_virtio']);
+
+  const [qemu, ...args] = [
+    ...qemuIn(packages),
+    ...['-m', '1024', '-no-reboot', '-kernel', join(packages, `boot/vmlinuz-${KERNEL}`), '-initrd', initramfs],
+    ...['-append', 'console=ttyS0 quiet panic=-1 mitigations=off no_timer_check'],
+    ...Object.entries(SHARES).flatMap(([tag, path]) => [
+      '-virtfs',
+      `local,path=${path},mount_tag=${tag},security_model=none,readonly=on,multidevs=remap`,
+    ]),
+  ];
+  return await output(qemu, args, { timeoutMs: 1_200_000 });
+}
+
+describeReal('a test node on a host with cgroup v2', { tools: ['rig-pivot'], root: true, linux: true }, () => {
+  it('can delegate its controllers in its first boot, after a reboot and after a power cycle', async () => {
+    const boot = ['starts in 0::/', 'pods have cpuset cpu memory pids'];
+
+    const printed = await runGuest();
+
+    expect(printed.match(/(?<=^node: ).*/gm), printed).toEqual([
+      ...boot,
+      ...boot,
+      ...boot,
+      'leaves 2 groups',
+      'removed',
+    ]);
+    expect(printed.match(/reboots|halted/g), printed).toEqual(['reboots', 'halted', 'halted']);
+  }, 1_800_000);
+});
