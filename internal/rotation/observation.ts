@@ -110,6 +110,12 @@ export interface ServiceReading {
   readonly startedAt?: number;
 }
 
+/** The cluster's name and Kubernetes endpoint in a machine config. */
+export interface ClusterNames {
+  readonly clusterName: string | undefined;
+  readonly endpoint: string | undefined;
+}
+
 /** Everything that was read from one node's Talos API. */
 export interface TalosReading extends SavedConfigReading {
   /** For example `1.14.1`. */
@@ -146,6 +152,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly shutdownDelayMs?: number;
   /** The node's Talos virtual IPs. Absent unless it is a control plane whose config has one. */
   readonly virtualIp?: VirtualIpReading;
+  /** Control planes only. */
+  readonly cluster?: ClusterNames;
   /** The cluster endpoint is this control plane's own address or name. */
   readonly isClusterEndpoint?: true;
   /** Its config makes the kubelet request its serving certificate from the cluster. */

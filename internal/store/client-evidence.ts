@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { ClientsStatus } from '../../api/v1alpha1/clients.ts';
 import type { AccessList } from '../rotation/access/model.ts';
 import { ACCESS_KINDS } from '../rotation/access/targets.ts';
+import { GENERAL_LIMIT } from '../rotation/clients/limits.ts';
 import type { DocumentStore } from './documents.ts';
 import { readTyped, writeTyped } from './typed-document.ts';
 
@@ -10,6 +11,11 @@ const Items = z.array(z.object({ kind: Kind, name: z.string(), detail: z.string(
 
 /** Releases before 0.6.0 stored no `isPartial`, only a limit that begins like this. */
 const PARTIAL_LIMIT = 'The logs do not cover the whole rotation.';
+
+/** Whether complete logs have this stored limit too: the time that they cover, or the general caveat. */
+export function isStandingLimit(limit: string): boolean {
+  return limit === GENERAL_LIMIT || /^The [^:]+ covers \S+Z to \S+Z\.$/.test(limit);
+}
 
 /** The fields of a completed operation's stored results that describe API clients and changes of access. */
 export const CLIENT_EVIDENCE_FIELDS = {

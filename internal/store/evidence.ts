@@ -24,6 +24,9 @@ const Probe = StoredProbe.transform((probe) => ({
 
 /** What was observed when an operation completed. It holds no secrets, and it outlives the operation. */
 const Evidence = z.object({
+  /** The name and the Kubernetes endpoint in a control plane's config. Releases up to 0.11.0 stored neither. */
+  clusterName: z.string().optional(),
+  endpoint: z.string().optional(),
   operation: z.string(),
   uid: z.string(),
   type: z.string(),

@@ -138,6 +138,7 @@ async function readTalos(
     ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
     ...(isPlane &&
       read.virtualIps.length > 0 && { virtualIp: await readVirtualIp(client, machine.name, read.virtualIps) }),
+    ...(isPlane && { cluster: read.cluster }),
     ...(isPlane && isHostOf(machine, read.endpointHost) && { isClusterEndpoint: true }),
     ...(usesServerTlsBootstrap(text) && { usesServerTlsBootstrap: true }),
     ...(lacksCertificate && { lacksServingCertificate: true }),

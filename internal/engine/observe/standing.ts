@@ -12,7 +12,7 @@ import {
 import { readVirtualIps, type VirtualIp } from '../../../pkg/machineconfig/virtual-ip.ts';
 import { splitAddress } from '../../../pkg/net/index.ts';
 import { type Certificate, type Fingerprint, shortFingerprint } from '../../../pkg/pki/index.ts';
-import type { ConfigStanding } from '../../rotation/observation.ts';
+import type { ClusterNames, ConfigStanding } from '../../rotation/observation.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
 import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState } from '../ports.ts';
@@ -29,6 +29,7 @@ export interface ReadConfig {
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
   readonly virtualIps: readonly VirtualIp[];
+  readonly cluster: ClusterNames;
   /** The host of the cluster endpoint. */
   readonly endpointHost?: string;
   /** Every CA that this config makes etcd trust. */
@@ -98,11 +99,12 @@ function readOf(
   config: OpenMachineConfig,
   expected: Expected,
 ): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps'> {
-  const { problems, apiServerPort, endpoint, etcd } = config.view();
+  const { problems, apiServerPort, clusterName, endpoint, etcd } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;
   const host = URL.parse(endpoint ?? '')?.host;
   return {
+    cluster: { clusterName, endpoint },
     ...(host && { endpointHost: splitAddress(host, 0).host }),
     standing: configStandings(config, expected),
     etcdCas: etcd?.bundle.map(({ fingerprint }) => fingerprint) ?? [],

@@ -24,7 +24,11 @@ export function evidenceOf({
   join,
 }: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals' | 'clients' | 'accessChanges' | 'join'>): Evidence {
   const { metadata, spec, status } = operation;
+  const [cluster] = machines.flatMap(({ talos }) => (talos.known && talos.value.cluster) || []);
   return {
+    clusterName: cluster?.clusterName,
+    // A URL may hold a password.
+    endpoint: cluster?.endpoint?.replace(/\/\/[^/]*@/, '//'),
     operation: metadata.name,
     uid: metadata.uid,
     type: spec.type,

@@ -1,18 +1,7 @@
 import { itemText } from '../../rotation/access/model.ts';
-import { AFTER_LEAK_ADVICE } from '../../rotation/clients/report.ts';
 import type { Evidence } from '../../store/evidence.ts';
 
 type Facts = Pick<Evidence, 'oldCredentialUse' | 'accessChanges' | 'startedAt'>;
-
-/** What the report cannot say about clients and other access. */
-export function clientGaps({ oldCredentialUse: use, accessChanges }: Facts): string[] {
-  const unlisted = (use?.total ?? 0) - (use?.clients.length ?? 0);
-  return [
-    ...(use?.limits ?? []).map((limit) => `Use of old credentials: ${limit}`),
-    ...(unlisted > 0 ? [`${unlisted} more clients used old credentials and are not listed.`] : []),
-    ...(accessChanges === undefined ? [] : [...accessChanges.unchecked, AFTER_LEAK_ADVICE]),
-  ];
-}
 
 /** One row for each client that used an old or unknown credential during the rotation. */
 export function oldUseRows({

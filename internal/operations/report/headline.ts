@@ -32,6 +32,22 @@ export function headlineOf(secrets: readonly Pick<SecretRow, 'target' | 'result'
   return `${subject} ${replaced.length === 1 ? 'was' : 'were'} replaced`;
 }
 
+/** The result of a rotation in one sentence. `gaps` counts what it could not verify. */
+export function verdictOf(
+  secrets: readonly Pick<SecretRow, 'target' | 'result'>[],
+  gaps: number,
+): { readonly tone: 'success' | 'warning' | 'danger'; readonly text: string } {
+  const headline = headlineOf(secrets);
+  const has = (wanted: SecretRow['result']): boolean => secrets.some(({ result }) => result === wanted);
+  if (has('accepted')) return { tone: 'danger', text: `${headline}, but a node still accepts an old value.` };
+  if (has('not verified'))
+    return { tone: 'warning', text: `${headline}, but not every old value could be tested everywhere.` };
+  if (gaps > 0)
+    return { tone: 'warning', text: `${headline}, but ${gaps} ${gaps === 1 ? 'item is' : 'items are'} not verified.` };
+  if (has('indirect')) return { tone: 'success', text: `${headline}, and every old value is refused or out of use.` };
+  return { tone: 'success', text: has('refused') ? `${headline}, and every old value is refused.` : `${headline}.` };
+}
+
 function listed(names: readonly string[]): string {
   return new Intl.ListFormat('en-GB').format(names);
 }

@@ -1,5 +1,7 @@
+import type { Caveat } from './caveats.ts';
 import { changeRows, oldUseRows } from './clients.ts';
 import type { Report } from './content.ts';
+import { verdictOf } from './headline.ts';
 
 const STYLE = `
 :root { color-scheme: light dark; font: 15px/1.5 Inter, system-ui, sans-serif; }
@@ -20,13 +22,23 @@ th { background: #8882; }
   td { padding: 0; border: 0; }
   td::before { content: attr(data-label) ": "; font-weight: 600; }
 }
-ul { padding: 12px 16px 12px 32px; border-left: 4px solid #f0b429; background: #f0b42922; }
+.success { border-left: 4px solid #2da44e; background: #2da44e22; }
+.warning { border-left: 4px solid #f0b429; background: #f0b42922; }
+.danger { border-left: 4px solid #e5484d; background: #e5484d22; }
+ul.warning { padding: 12px 16px 12px 32px; }
+#result { padding: 12px 16px; font-size: 1.1rem; font-weight: 600; }
+#proof th:nth-child(-n + 2) { width: 11%; }
 `;
 
 /** One self-contained page with no script and no external resource. */
-export function reportHtml(report: Report): string {
-  const summary = {
-    Cluster: report.cluster,
+export function reportHtml(report: Report, caveats: readonly Caveat[]): string {
+  const { secrets = [], clusterName, endpoint = 'Not recorded' } = report;
+  const gaps = caveats.filter(({ isStanding }) => !isStanding).map(({ text }) => text);
+  const limits = caveats.filter(({ isStanding }) => isStanding).map(({ text }) => text);
+  const verdict = verdictOf(secrets, gaps.length);
+  const proofs = secrets.filter(({ result, answer }) => result !== 'not rotated' || answer !== '');
+  const details = {
+    'Stored as': report.cluster,
     Operation: `${report.operation} (${report.type}, UID ${report.uid})`,
     'Requested by': report.requestedBy ?? 'Not recorded',
     ...(report.confirmations?.length && { Confirmed: report.confirmations.join(' ') }),
@@ -40,22 +52,23 @@ export function reportHtml(report: Report): string {
     '<!doctype html>',
     '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">',
     `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">`,
-    `${tag('title', `Rotation report: ${report.operation}`)}<style>${STYLE}</style></head><body><main>`,
-    '<h1>Rotation report</h1><dl>',
-    ...Object.entries(summary).map(([name, value]) => tag('dt', name) + tag('dd', value)),
-    '</dl><h2>Not verified</h2><ul>',
-    ...report.notVerified.map((line) => tag('li', line)),
-    '</ul>',
-    ...(report.leftToUser
-      ? ['<h2>Only you can change</h2><ul>', ...report.leftToUser.map((line) => tag('li', line)), '</ul>']
-      : []),
-    ...table('Old secrets', report.secrets ?? [], {
+    `${tag('title', `Rotation report: ${clusterName ?? report.cluster}, ${report.operation}`)}<style>${STYLE}</style></head><body><main>`,
+    '<h1>Rotation report</h1>',
+    ...terms({ Cluster: clusterName ?? `Name not recorded (stored as ${report.cluster})`, Endpoint: endpoint }),
+    tag('p', verdict.text, ` id="result" class="${verdict.tone}"`),
+    '<div id="proof">',
+    ...table('Old secrets', proofs, {
       target: 'Secret',
       result: 'Result',
       how: 'Tried',
       where: 'Where',
       answer: 'Answer',
     }),
+    '</div>',
+    ...list('Not verified', gaps, ' class="warning"'),
+    ...list('Only you can change', report.leftToUser ?? [], ' class="warning"'),
+    '<h2>Operation</h2>',
+    ...terms(details),
     ...table('Use of old credentials', oldUseRows(report), {
       client: 'Client',
       credential: 'Credential',
@@ -70,9 +83,19 @@ export function reportHtml(report: Report): string {
     ...table('Actions in the web UI and API', report.userActions, { time: 'Time', message: 'Action' }),
     '<h2>Signature</h2><p>A browser does not check the signature of this page. Get the CA certificate from the',
     "cluster's owner and run <code>ichor operation report --verify FILE --ca-file CA.crt</code>.</p>",
+    ...list('Standing limits', limits),
     '</main></body></html>',
     '',
   ].join('\n');
+}
+
+function terms(values: Readonly<Record<string, string>>): string[] {
+  return ['<dl>', ...Object.entries(values).map(([name, value]) => tag('dt', name) + tag('dd', value)), '</dl>'];
+}
+
+function list(title: string, lines: readonly string[], attributes = ''): string[] {
+  if (lines.length === 0) return [];
+  return [`${tag('h2', title)}<ul${attributes}>`, ...lines.map((line) => tag('li', line)), '</ul>'];
 }
 
 function table<Key extends string>(

@@ -17,6 +17,7 @@ import { aClusterFolder, runInProcess } from '../../../test/builders/cli.ts';
 import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { anObservation, anOperation } from '../../../test/builders/rotation.ts';
 import { evidenceOf } from '../../engine/report/evidence.ts';
+import { limitsOf } from '../../rotation/clients/limits.ts';
 import { writeEvidence } from '../../store/evidence.ts';
 import { openEmbeddedStore } from '../../store/index.ts';
 import { createReport } from './report.ts';
@@ -77,6 +78,46 @@ describe('the content of an operation report', () => {
 
     expect((await reportOn('done')).html).toContain('Unreadable lines in audit.jsonl: 2.');
     expect(files.html).not.toContain('Unreadable lines');
+  });
+
+  it('opens with the cluster and the result, and separates gaps from standing limits', async () => {
+    await writeFile(join(folder.path, 'audit.jsonl'), '');
+    const observation = anObservation({ stage: 'Finalizing' });
+    const cluster = { clusterName: 'east', endpoint: 'https://me:hunter2@east.example:6443' };
+    const machines = observation.machines.map((each) => ({ ...each, talos: { known: true, value: { cluster } } }));
+    const coverage = [{ api: 'kubernetes', node: 'cp1', span: { from: 0, to: now }, isFiltered: true }];
+    await writeEvidence(store, {
+      ...evidenceOf({ ...observation, machines, refusals: evidence.probes }),
+      operation: 'named',
+      oldCredentialUse: { total: 0, clients: [], limits: limitsOf({ coverage }) },
+    });
+
+    const { json, html } = await reportOn('named');
+
+    const [opening, proof, gaps, ...rest] = html.split('<h2>');
+    expect(JSON.parse(json).report).toMatchObject({
+      cluster: 'prod',
+      clusterName: 'east',
+      endpoint: 'https://east.example:6443',
+    });
+    expect(opening).toMatch(/<dd>east<.*east.example:6443.*CAs were replaced, but/s);
+    expect(proof).toMatch(/^Old secrets/);
+    expect(gaps.match(/(?<=<li>)[^<]*/g)).toEqual([
+      'Not tested: kubelet of w1: timed out',
+      'Checked only indirectly: apid of w1: read its trust list',
+      'Use of old credentials: A custom audit policy on cp1 may leave clients out.',
+    ]);
+    expect(rest.at(-1)).toMatch(/^Standing limits.* covers .*load balancer.*Not rotated.*Copies of the old keys/s);
+  });
+
+  it('counts a secret that was not rotated as a gap after a leak', async () => {
+    await writeEvidence(store, { ...evidence, operation: 'leak', leftToUser: ['Passwords.'] });
+
+    expect((await reportOn('leak')).html).toMatch(/Not verified.*Not rotated by.*Only you can change/s);
+  });
+
+  it("does not give the store's name as the cluster's if an earlier release recorded none", () => {
+    expect(files.html).toContain('Name not recorded (stored as prod)');
   });
 
   it('escapes HTML in names', () => {

@@ -6,6 +6,7 @@ import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { findOperation } from '../operations.ts';
+import { caveatsOf } from './caveats.ts';
 import { type ReportHeader, reportOf } from './content.ts';
 import { reportHtml } from './html.ts';
 import { type ReportFiles, signReport } from './signature.ts';
@@ -27,13 +28,9 @@ export async function createReport(
   const signedBy = { target, fingerprint: ca.certificate.fingerprint };
   const { entries, torn } = await store.readAudit();
   const unread = `Unreadable lines in audit.jsonl: ${torn}. Actions in the web UI and API may be missing.`;
-  const gaps = [...evidence.gaps, ...(torn > 0 ? [unread] : [])];
-  const report = reportOf(
-    { ...header, generatedAt: new Date(now).toISOString(), signedBy },
-    { ...evidence, gaps },
-    entries,
-  );
-  return signReport({ report, page: reportHtml(report) }, ca, now);
+  const facts = { ...evidence, gaps: [...evidence.gaps, ...(torn > 0 ? [unread] : [])] };
+  const report = reportOf({ ...header, generatedAt: new Date(now).toISOString(), signedBy }, facts, entries);
+  return signReport({ report, page: reportHtml(report, caveatsOf(facts)) }, ca, now);
 }
 
 async function evidenceFor(store: ClusterStore, asked: string | undefined): Promise<Evidence> {
