@@ -109,7 +109,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.keyRotation.cleanup': 'A compaction and defragmentation of etcd in progress.',
   'status.keyRotation.purgedAt': 'When a snapshot of every etcd member showed nothing that an old key opens.',
   'status.keyRotation.history': 'The last five encryption key changes, newest first.',
-  'status.history': 'The last 50 changes of reason or message, oldest first.',
+  'status.history': "Up to 50 changes, oldest first: each stage's first, and the latest.",
   'status.completedAt': 'When the rotation completed.',
   ...ROTATION_DESCRIPTIONS,
   ...REPAIR_DESCRIPTIONS,

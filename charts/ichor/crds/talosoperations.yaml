@@ -1961,7 +1961,7 @@ spec:
                     problem:
                       type: string
                 history:
-                  description: The last 50 changes of reason or message, oldest first.
+                  description: "Up to 50 changes, oldest first: each stage's first, and the latest."
                   type: array
                   items:
                     type: object

@@ -79,3 +79,22 @@ describe("comparing an operation's new status with the stored status", () => {
     expect(isNews({ ...status, ...change }, status)).toBe(true);
   });
 });
+
+it('keeps the first entry of each stage in a full history, and otherwise the newest', () => {
+  const observation = anObservation();
+  let { operation } = observation;
+  const messages = (stage: string) => Array.from({ length: 60 }, (_, index) => `${stage} ${index}`);
+  for (const stage of ['Accepting', 'Issuing', 'Dropping'] as const) {
+    for (const message of messages(stage)) {
+      const decision = { kind: 'act', effect: { kind: 'update-status' }, reason: 'StageProved', message } as const;
+      operation = { ...operation, status: statusOf({ operation, observation, decision, stage, patch: undefined }) };
+    }
+  }
+
+  expect(operation.status.history.map(({ message }) => message)).toEqual([
+    'Accepting 0',
+    'Issuing 0',
+    'Dropping 0',
+    ...messages('Dropping').slice(-47),
+  ]);
+});

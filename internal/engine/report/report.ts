@@ -19,7 +19,7 @@ import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.t
 import { engineTracks } from '../tracks.ts';
 
 /** How many changes of reason or message the status keeps. */
-const HISTORY_LENGTH = 50;
+export const HISTORY_LENGTH = 50;
 
 /** The input for computing an operation's next status, once the engine has decided what to do. */
 export interface StatusInput {
@@ -134,7 +134,14 @@ function historyOf(status: OperationStatus, entry: OperationStatus['history'][nu
     last.stage === entry.stage &&
     last.reason === entry.reason &&
     saysTheSame(last.message, entry.message);
-  return isSame ? status.history : [...status.history, entry].slice(-HISTORY_LENGTH);
+  return isSame ? status.history : [...withRoom(status.history), entry];
+}
+
+/** Makes room in a full history: drops the oldest entry that is not the first of its stage. */
+function withRoom(history: OperationStatus['history']): OperationStatus['history'] {
+  if (history.length < HISTORY_LENGTH) return history;
+  const oldest = history.findIndex(({ stage }, index) => history.findIndex((each) => each.stage === stage) < index);
+  return history.toSpliced(oldest, 1);
 }
 
 /** Whether two messages are equal apart from a countdown, which changes every second. */
