@@ -74,7 +74,7 @@ function isLate(context: Context, awaited: string): boolean {
   return waitedMs >= QUIET_MS;
 }
 
-function hasCause({ subject }: Pick<OperationStatus, 'subject'>): boolean {
+export function hasCause({ subject }: Pick<OperationStatus, 'subject'>): boolean {
   return subject?.error !== undefined;
 }
 

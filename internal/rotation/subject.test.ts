@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { anObservation } from '../../test/builders/rotation.ts';
 import { decide } from './decide.ts';
+import { waitFor } from './decision.ts';
 import { subjectFor } from './subject.ts';
 
 it.each([
@@ -22,4 +23,17 @@ it('has the connection error that a message quotes', () => {
   const observation = { ...healthy, machines };
 
   expect(subjectFor(decide(observation), observation)).toMatchObject({ node: 'cp3', error: 'connect ECONNREFUSED' });
+});
+
+const observation = { ...anObservation(), machinesIncomplete: 'cannot list the Nodes' };
+const machines = observation.machines.slice(0, 1);
+
+it.each([
+  ['one control plane', { machines }, 'cp1'],
+  ['several control planes', {}, undefined],
+  ['a stray Node', { machines, strayNodes: [{ name: 'old' }] }, undefined],
+])('blames an incomplete list of nodes on a control plane only if nothing else explains it: %s', (_, seen, node) => {
+  const decision = waitFor({ reason: 'MachineListIncomplete', message: observation.machinesIncomplete });
+
+  expect(subjectFor(decision, { ...observation, ...seen }).node).toBe(node);
 });

@@ -23,6 +23,7 @@ const CELLS: Readonly<Record<Cell, { readonly text: string; readonly style: Styl
   draining: { text: '▽ draining', style: 'yellow' },
   rebooting: { text: '↻ rebooting', style: 'yellow' },
   done: { text: '✓', style: 'green' },
+  late: { text: '! overdue', style: 'yellow' },
   blocked: { text: '! blocked', style: 'red' },
   unreachable: { text: '? offline', style: 'red' },
 };
@@ -102,6 +103,7 @@ function shownRows(rows: Rows, room: number): { rows: Rows; more: string } {
 
 /** A row's display priority. Lower values are shown first. */
 function interestOf({ cells }: Rows[number]): number {
+  if (cells.some((cell) => ['late', 'unreachable', 'blocked'].includes(cell))) return -1;
   if (cells.some((cell) => !['pending', 'done', 'unaffected'].includes(cell))) return 0;
   return cells.includes('pending') ? 1 : 2;
 }

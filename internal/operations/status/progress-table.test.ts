@@ -5,7 +5,9 @@ import {
   type Target,
   withRotationDefaults,
 } from '../../../api/v1alpha1/index.ts';
-import { ago, anOperation, wasTold } from '../../../test/builders/rotation.ts';
+import { ago, anObservation, anOperation, wasTold } from '../../../test/builders/rotation.ts';
+import { controlPlanePodsReady } from '../../rotation/gates/control-plane-pods-ready.ts';
+import { contextOf } from '../../rotation/tracks.ts';
 import { progressTable, stageProgressOf } from './progress-table.ts';
 
 const NODES = ['cp1', 'cp2', 'w1', 'w10'].map((name) => ({
@@ -80,6 +82,30 @@ describe('progressTable, which gives the state of each node in each stage of a r
     });
 
     expect(column(operation, 0)).toEqual(['done', 'applied', 'pending', 'pending']);
+  });
+
+  it.each(['ApiServerNotReady', 'EtcdNotWhole', 'NodeNotReady', 'ProvingMachine', 'RebootingEtcd'] as const)(
+    'marks the node of a wait for %s once it is late, and then as blocked',
+    (reason) => {
+      const waiting = withStatus(anOperation({ status: { applied } }), { reason, subject: { node: 'cp1' } });
+      const late = withStatus(waiting, { subject: { node: 'cp1', error: 'timed out' } });
+
+      expect(column(waiting, 0)[0]).toBe('done');
+      expect(column(late, 0)).toEqual(['late', 'applied', 'pending', 'pending']);
+      expect(column(withStatus(waiting, { phase: 'Paused' }), 0)[0]).toBe('blocked');
+    },
+  );
+
+  it('marks the node of a control plane pod that stays unready', () => {
+    const kubernetes = { unreadyControlPlanePods: { known: true, value: ['kube-scheduler-cp2'] } } as const;
+    const blocker = controlPlanePodsReady(contextOf({ ...anObservation(), kubernetes }));
+
+    expect(column(withStatus(anOperation(), { ...blocker, phase: 'Paused' }), 0)).toEqual([
+      'pending',
+      'blocked',
+      'pending',
+      'pending',
+    ]);
   });
 
   it('marks only w10 as unreachable, not w1 or cp1, if the status says that w10 cannot be reached through cp1', () => {

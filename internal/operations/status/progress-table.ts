@@ -14,7 +14,7 @@ import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Context } from '../../rotation/context.ts';
 import { isExcluded } from '../../rotation/membership/participation.ts';
 import { rebootNeed } from '../../rotation/reboot/need.ts';
-import { needsAdvice } from '../../rotation/report-text.ts';
+import { hasCause } from '../../rotation/report-text.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { operationStanding } from './progress.ts';
 
@@ -39,7 +39,16 @@ export function stageProgressOf(operation: TalosOperation): StageProgress[] {
 }
 
 /** The progress of one node in one stage. An `applied` node is being verified, or waits for its turn to reboot. */
-export type Cell = 'pending' | 'applied' | 'draining' | 'rebooting' | 'done' | 'unaffected' | 'unreachable' | 'blocked';
+export type Cell =
+  | 'pending'
+  | 'applied'
+  | 'draining'
+  | 'rebooting'
+  | 'done'
+  | 'unaffected'
+  | 'late'
+  | 'unreachable'
+  | 'blocked';
 
 export interface TableNode {
   readonly name: string;
@@ -61,9 +70,10 @@ export function progressTable(operation: TalosOperation, nodes: readonly TableNo
   const cas = targets.filter(isCaTarget);
   const stages: OperationStage[] = openStages(spec, cas);
   const nodeStages: OperationStage[] = ['Accepting', 'Issuing', 'Dropping'];
-  // The column that shows a blocked or unreachable node: the current stage, or the next that changes configs.
-  const heldUp = nodeStages.find((column) => isAtLeast(column, status.stage)) ?? 'Dropping';
   if (targets.includes('etcd-encryption')) nodeStages.push('Finalizing');
+  // The column that shows a node in trouble: the current stage, or else the next or the last that changes configs.
+  const used = nodeStages.filter((column) => stages.includes(column));
+  const heldUp = used.find((column) => isAtLeast(column, status.stage)) ?? used.at(-1);
   const affectsWorkers = (column: OperationStage): boolean =>
     (column !== 'Finalizing' && descriptorsOf(cas).some(({ concerns }) => concerns === 'all')) ||
     (column === 'Accepting' && tracksOf(spec).some((track) => track === 'join' || track === 'repair'));
@@ -138,9 +148,10 @@ function awaitingSecondConfig(
 /** Marks the nodes that hold up the operation. A short wait does not count, because a node may be restarting. */
 function troubleOf(operation: TalosOperation, nodes: readonly TableNode[]): (node: TableNode) => Cell | undefined {
   const { state, reason } = operationStanding(operation);
-  if (state !== 'Blocked' && !(reason === 'MachineUnknown' && needsAdvice(operation.status))) return () => undefined;
+  if (state !== 'Blocked' && !hasCause(operation.status)) return () => undefined;
   const names = nodes.map(({ name }) => name);
   const { node } = subjectOf(operation.status, names);
-  const cell = reason === 'MachineUnknown' ? 'unreachable' : 'blocked';
+  const held = state === 'Blocked' ? 'blocked' : 'late';
+  const cell = reason === 'MachineUnknown' ? 'unreachable' : held;
   return ({ name, seen }) => (seen === 'unreachable' ? seen : name === node ? cell : undefined);
 }

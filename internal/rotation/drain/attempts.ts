@@ -131,6 +131,7 @@ export function stalled(context: Context, node: string): Decision | undefined {
   const why = stall ? `, and removed its own cordon: ${stall.message}` : '';
   return blockedBy({
     reason: 'DrainingControlPlane',
+    subject: { node },
     message: `${node}: Ichor stopped its drain${isFinal ? timesText(operation, node) : ''}${why}`,
     remedies: stall?.causes.length
       ? [...(remedies ?? ([fix('Fix the cause that the message names.')] as const)), again, longer]

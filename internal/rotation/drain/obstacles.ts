@@ -57,6 +57,7 @@ export function workloadsSurvive(context: Context, node: string): Decision | und
   if (degraded.length === 0) return undefined;
   const blocker: Blocker = {
     reason: 'DrainingControlPlane',
+    subject: { node },
     message: `${node}: its reboot would take the majority from ${readyText(degraded)}`,
     remedies: [
       fix('Repair the replicas that are not ready.'),
@@ -74,6 +75,7 @@ export function drainCanEnd(context: Context, node: string): Decision | undefine
   if (holdingStorage.length > 0) return holdsStorageForGood(node, holdingStorage);
   const blocker = (stuck: readonly DrainedPod[], names: string): Blocker => ({
     reason: 'DrainingControlPlane',
+    subject: { node },
     message: `${node}: its drain could not finish, because a PodDisruptionBudget allows no eviction of ${names}`,
     ...remediesFor(context, stuck),
   });
@@ -86,6 +88,7 @@ export function drainCanEnd(context: Context, node: string): Decision | undefine
 function cordonedByOwner(context: Context, node: string, pods: readonly DrainedPod[]): Blocker {
   return {
     reason: 'ControlPlaneCordoned',
+    subject: { node },
     message: `${node} was cordoned outside this rotation, so these workloads could not return after its drain: ${workloadNames(pods.map(({ owner }) => owner))}`,
     remedies: [
       { action: 'uncordon', node, description: `Run kubectl uncordon ${node}.` },

@@ -13,6 +13,7 @@ export function holdsStorageForGood(node: string, staying: readonly DrainedPod[]
   if (names === '') return undefined;
   return blockedBy({
     reason: 'DrainingControlPlane',
+    subject: { node },
     message: `${node}: its drain could not finish, because its storage waits for pods that could not come back: ${names}`,
     remedies: [fix('Fix the cause that the message names. Or save their data, and delete these pods yourself.')],
   });

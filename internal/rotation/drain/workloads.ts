@@ -28,6 +28,7 @@ export function wouldBeLost(context: Context, node: string, pods: readonly Drain
   const mayStay = pods.filter(({ holdsDaemon }) => !holdsDaemon?.loss || !drainsNodes(context.observation));
   return {
     reason: 'DrainingControlPlane',
+    subject: { node },
     message: `${node}: its reboot would stop workloads that cannot come back: ${lostText(pods)}`,
     remedies: [
       fix('Fix the cause that the message names. If a claim is being deleted, save its data first.'),

@@ -238,6 +238,7 @@ describe('nobodyCordoned, the gate that prevents reboots while a control plane i
     expect(nobodyCordoned(rolled({ except: { cp2: { node: { cordoned: true } } } }))).toEqual({
       reason: 'ControlPlaneCordoned',
       message: 'Node cp2 was cordoned outside this rotation and may be under maintenance',
+      subject: { node: 'cp2' },
     });
   });
 
@@ -257,6 +258,7 @@ describe('the controlPlanePodsReady gate', () => {
     expect(controlPlanePodsReady(context({ kubernetes: { unreadyControlPlanePods } }))).toEqual({
       reason: 'ControlPlanePodNotReady',
       message: 'not Ready: kube-scheduler-cp1, kube-apiserver-cp2; expected every control plane pod Ready',
+      subject: { node: 'cp1' },
     });
   });
 

@@ -13,6 +13,6 @@ export function nobodyCordoned(context: Context): Blocker | undefined {
     const found = node.known && name !== context.rebooted ? node.value : undefined;
     if (found?.cordoned !== true || found.cordonedByUs) return undefined;
     const message = `Node ${found.name} was cordoned outside this rotation and may be under maintenance`;
-    return { reason: 'ControlPlaneCordoned', message };
+    return { reason: 'ControlPlaneCordoned', message, subject: { node: name } };
   });
 }

@@ -29,6 +29,7 @@ export function kmsPluginRuns({
   return {
     reason: 'KmsPluginMissing',
     message: `no KMS plugin listens at ${spec.kms?.endpoint} on ${withoutKmsPlugin.join(', ')}`,
+    subject: { node: withoutKmsPlugin[0] },
   };
 }
 

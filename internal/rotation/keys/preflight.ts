@@ -121,6 +121,8 @@ function keysLoaded(context: KeyContext): Blocker | undefined {
   const excused = leftBehind(context);
   return firstAnswer(context.nodes, (node) => {
     const why = excused.includes(node) ? undefined : whyNotLoaded(context, node);
-    return why === undefined ? undefined : { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
+    return why === undefined
+      ? undefined
+      : { reason: 'ApiServerNotReady', message: `${node.name}: ${why}`, subject: { node: node.name } };
   });
 }

@@ -41,7 +41,11 @@ export function sizesKnown(nodes: readonly KeyNode[]): Blocker | undefined {
   for (const { name, keys } of nodes) {
     const { database } = keys.value;
     if (database?.known === false)
-      return { reason: 'EtcdNotWhole', message: `cannot read the size of etcd on ${name}: ${database.message}` };
+      return {
+        reason: 'EtcdNotWhole',
+        message: `cannot read the size of etcd on ${name}: ${database.message}`,
+        subject: { node: name },
+      };
   }
   return undefined;
 }

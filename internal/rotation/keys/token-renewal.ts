@@ -39,6 +39,7 @@ export function renewTokens(context: KeyContext, nodes: readonly TokenNode[]): D
     return hold(shared, {
       reason: 'NodeNotReady',
       message: `${failed.name}: its kubelet is unhealthy after a restart`,
+      subject: { node: failed.name },
     });
 
   const next = nodes.find((node) => node.state === 'old' && !restarted.includes(node));

@@ -31,7 +31,14 @@ export function storageRecovered(context: Context, next: NextReboot): Decision |
   const wait = (cause: string, names: readonly string[], limitMs = RECOVERY_LIMIT_MS): Decision => {
     const awaits = `${next.machine}: waiting for storage before its reboot`;
     const message = `${awaits}: ${cause}`;
-    const blocker = { reason: 'AwaitingStorage', message, awaits, remedies: remedies(context, names) } as const;
+    const subject = { node: next.machine };
+    const blocker = {
+      reason: 'AwaitingStorage',
+      message,
+      awaits,
+      subject,
+      remedies: remedies(context, names),
+    } as const;
     return waitAtMost(context, blocker, { limitMs, recheckAfterMs: SETTLE_RECHECK_MS });
   };
   if (!storage.known) return wait(storage.message, ['all'], status.storageFaults ? undefined : settings.graceMs);

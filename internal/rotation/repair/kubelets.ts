@@ -45,7 +45,11 @@ export function refreshKubelets(context: Context): Decision | undefined {
     .filter(isKnown)
     .find((each) => !each.talos.value.kubelet.healthy && !stale.includes(each));
   if (starting !== undefined)
-    return hold(context, { reason: 'NodeNotReady', message: `the kubelet of ${starting.name} is not healthy` });
+    return hold(context, {
+      reason: 'NodeNotReady',
+      message: `the kubelet of ${starting.name} is not healthy`,
+      subject: { node: starting.name },
+    });
   const message = `${node.name}: restarting the kubelet, which ${STALE_VIEW}. Afterwards, restart kube-proxy, DNS and the CNI yourself`;
   return act({ kind: 'restart-kubelet', machine: node.name }, 'RestartingKubelet', message);
 }

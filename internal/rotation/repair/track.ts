@@ -95,7 +95,14 @@ function repairable(context: Context): Decision | undefined {
 /** Waits until every node has loaded the CAs that it was just sent, so that nothing else is sent meanwhile. */
 function loaded(context: Context): Decision | undefined {
   const node = context.observation.machines.filter(isKnown).find((each) => loadingOn(context, each).length > 0);
-  return node && waitFor({ reason: 'ProvingMachine', message: `${node.name} has not loaded the new config yet` });
+  return (
+    node &&
+    waitFor({
+      reason: 'ProvingMachine',
+      message: `${node.name} has not loaded the new config yet`,
+      subject: { node: node.name },
+    })
+  );
 }
 
 /**

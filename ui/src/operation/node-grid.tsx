@@ -17,12 +17,14 @@ const CELLS: Readonly<Record<string, Look & { label: string }>> = {
   draining: { tone: 'info', icon: 'spinner', label: 'Draining' },
   rebooting: { tone: 'warning', icon: 'spinner', label: 'Rebooting' },
   done: { tone: 'success', label: 'Done' },
+  late: { tone: 'warning', label: 'Overdue' },
   unreachable: { tone: 'danger', label: 'Unreachable' },
   blocked: { tone: 'danger', label: 'Blocked' },
 };
 
-function isActive({ cells }: NodeProgress): boolean {
-  return cells.some((cell) => !['pending', 'unaffected', 'done'].includes(cell));
+function urgencyOf({ cells }: NodeProgress): number {
+  if (cells.some((cell) => ['late', 'unreachable', 'blocked'].includes(cell))) return 2;
+  return Number(cells.some((cell) => !['pending', 'unaffected', 'done'].includes(cell)));
 }
 
 /** The grid of nodes and stages. When there are several pages, the nodes in progress or with a problem come first. */
@@ -37,7 +39,7 @@ export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
     );
   const isLong = nodes.length > PAGE_SIZE;
   const shown = isLong
-    ? nodes.filter(({ name }) => name.includes(filter.trim())).sort((a, b) => Number(isActive(b)) - Number(isActive(a)))
+    ? nodes.filter(({ name }) => name.includes(filter.trim())).sort((a, b) => urgencyOf(b) - urgencyOf(a))
     : nodes;
   const tally = (column: number, cell: string): number => nodes.filter(({ cells }) => cells[column] === cell).length;
   const search = (
