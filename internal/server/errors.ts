@@ -40,6 +40,8 @@ export function connectErrorOf(error: unknown, log: Logger): ConnectError {
   if (error instanceof OperationError)
     return new ConnectError(redactKeys(`${error.message}\n${error.advice ?? ''}`.trim()), BY_FAILURE[error.exit]);
   if (error instanceof Error) {
+    // The browser has left the page while a stream was writing to it.
+    if ('code' in error && error.code === 'ERR_STREAM_DESTROYED') return new ConnectError(error.message, Code.Canceled);
     const code =
       error instanceof StoreError ? (BY_STORE_ERROR[error.kind] ?? Code.FailedPrecondition) : BY_NAME[error.name];
     if (code !== undefined) return new ConnectError(redactKeys(error.message), code);
