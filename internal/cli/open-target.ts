@@ -125,7 +125,8 @@ export function commandFor(invocation: Suggesting, target: OpenedTarget, words: 
   return ['ichor', words, ...acceptedSelection(invocation, target, words).map(shellQuote)].join(' ');
 }
 
-function acceptedSelection(invocation: Suggesting, target: OpenedTarget, words: string): string[] {
+/** The options that select the same cluster again, as far as the command `words` accepts them. */
+export function acceptedSelection(invocation: Suggesting, target: OpenedTarget, words: string): string[] {
   const isNamed = ({ path, alias }: Command): boolean =>
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
   const accepted = invocation.commands.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));

@@ -16,23 +16,26 @@ import {
 import { type Cluster, ClusterSchema } from '../../proto/generated/ichor/v1/cluster_pb.ts';
 import { type Operation, OperationSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import { type Policy, PolicySchema } from '../../proto/generated/ichor/v1/policy_pb.ts';
+import { HISTORY_LENGTH } from '../engine/report/report.ts';
 import type {
   ClusterOverview,
   FleetCluster,
   NodeOverview,
   PendingApproval,
   PolicyOverview,
+  Selection,
 } from '../operations/fleet/fleet.ts';
 import { operationStanding, type Stop } from '../operations/status/progress.ts';
 import { progressTable, stageProgressOf } from '../operations/status/progress-table.ts';
 import { replacementsOf } from '../rotation/history/changes.ts';
 import { stepsBeforeSwitch } from '../rotation/owner-steps/before-switch.ts';
+import { hasCause } from '../rotation/report-text.ts';
 import { staleWorkloadsOf } from '../rotation/workloads/listed.ts';
 import { stepClause } from '../rotation/workloads/steps.ts';
 import { readHandOff } from '../store/owner-steps.ts';
 import { clientFields } from './clients.ts';
 import { resultOf } from './result.ts';
-import { stepMessage } from './steps.ts';
+import { commandWords, stepMessage, withSelection } from './steps.ts';
 import { workloadFields } from './workloads.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
@@ -59,6 +62,15 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
   });
 }
 
+/** A cluster's message with the commands that its page shows. */
+export function detailedCluster(overview: ClusterOverview, selection: Selection): Cluster {
+  const cluster = clusterMessage(overview);
+  for (const step of [cluster.next, ...cluster.choices.map((each) => each.step)])
+    if (step !== undefined) step.description = withSelection(step.description, selection);
+  for (const problem of cluster.policyProblems) problem.message = withSelection(problem.message, selection);
+  return { ...cluster, exportCommand: `ichor ${commandWords('cluster bundle-export', selection)}` };
+}
+
 function approvalMessage(approval: PendingApproval) {
   return { ...approval, approvesAt: timestampOf(approval.approvesAt) };
 }
@@ -83,7 +95,12 @@ export function policyMessage(policy: PolicyOverview): Policy {
 
 /** Converts an operation to its API message. With `nodes`, it includes the details that lists leave out. */
 export function operationMessage(
-  { namespace, cluster, commandsFor }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor'>,
+  {
+    namespace,
+    cluster,
+    commandsFor,
+    selection,
+  }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor' | 'selection'>,
   operation: TalosOperation,
   stop: Stop | undefined,
   nodes?: readonly NodeOverview[],
@@ -93,7 +110,7 @@ export function operationMessage(
   const rewrite = status.keyRotation?.rewrite;
   const standing = operationStanding(operation, stop);
   const remedies = standing.remedies.map((remedy) => ({
-    description: remedy.description,
+    description: withSelection(remedy.description, selection),
     commands: commandsFor(metadata.name, remedy),
   }));
   const commandText: CommandText = (_, remedy) => (remedy && commandsFor(metadata.name, remedy)[0]) ?? '';
@@ -107,7 +124,12 @@ export function operationMessage(
     compromised: operation.spec.rotation?.compromised === true,
     ...standing,
     remedies,
-    advice: remedies.length === 0 ? standing.advice : adviceText({ ...standing, reason: status.reason }, commandText),
+    message: withSelection(standing.message, selection),
+    advice: withSelection(
+      remedies.length === 0 ? standing.advice : adviceText({ ...standing, reason: status.reason }, commandText),
+      selection,
+    ),
+    late: ['Running', 'Abandoning'].includes(standing.state) && hasCause(status),
     handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
     stage: status.stage,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',
@@ -134,6 +156,8 @@ export function operationMessage(
     ...(nodes && {
       ...progressTable(operation, nodes),
       ...workloadFields(operation),
+      statusCommand: `ichor ${commandWords('cluster status', selection)}`,
+      historyFull: status.history.length >= HISTORY_LENGTH,
       history: status.history.map((entry) => ({ ...entry, time: timestampOf(entry.time) })),
     }),
   });

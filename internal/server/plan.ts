@@ -9,6 +9,7 @@ import {
 } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { ClusterIdentity } from '../operations/cluster-view.ts';
 import { OperationError } from '../operations/error.ts';
+import type { Selection } from '../operations/fleet/fleet.ts';
 import { isFreshBackup } from '../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../operations/plan/plan.ts';
 import type { RotationRequest } from '../operations/request.ts';
@@ -20,7 +21,7 @@ import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';
 import { sourceLines } from '../rotation/source/plan.ts';
 import { judged } from '../rotation/workloads/plan.ts';
-import { commandWords } from './steps.ts';
+import { commandWords, withSelection } from './steps.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
@@ -116,7 +117,7 @@ export function staleCopyNotes(copy: StaleCopy): Note[] {
 export function planResponse(
   { value, blocked, workloads, spec, observation, estimate }: RotationPlan,
   more: readonly Note[],
-  selection: readonly string[],
+  selection: Selection,
   identity: ClusterIdentity | undefined,
 ): PlanOperationResponse {
   const { targets, nodes, reboots, keys, lastBackupAt, source } = value;
@@ -153,8 +154,10 @@ export function planResponse(
       pointOfNoReturn: value.pointOfNoReturn,
       source: source && { name: source.name, fingerprint: source.fingerprint, details: sourceLines(source).slice(1) },
       approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],
-      blocker: blocked?.message ?? '',
-      advice: blocked?.possible ? 'Leave those secrets out. Nothing was changed.' : (blocked?.advice ?? ''),
+      blocker: withSelection(blocked?.message ?? '', selection),
+      advice: blocked?.possible
+        ? 'Leave those secrets out. Nothing was changed.'
+        : withSelection(blocked?.advice ?? '', selection),
     },
   });
 }

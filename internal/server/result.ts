@@ -14,7 +14,7 @@ import { outcomesOf } from '../rotation/outcomes/rows.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { readEvidence } from '../store/evidence.ts';
 import { readStepsAfterwards } from '../store/owner-steps.ts';
-import { commandWords, stepMessage } from './steps.ts';
+import { commandWords, stepMessage, withSelection } from './steps.ts';
 
 /**
  * The result for each secret of a completed rotation, and the next steps. `undefined` if its verification results were
@@ -40,7 +40,7 @@ export async function resultOf(
       .filter(({ topic }) => topic !== 'leak')
       .map((step) => stepMessage(step, selection)),
     leftToUser: evidence.leftToUser ?? [],
-    gaps: evidence.gaps.filter((gap) => gap !== outdated),
+    gaps: evidence.gaps.filter((gap) => gap !== outdated).map((gap) => withSelection(gap, selection)),
   });
 }
 

@@ -21,12 +21,13 @@ import { clearLeftovers } from '../operations/recovery/leftovers.ts';
 import { createReport } from '../operations/report/report.ts';
 import { startOperation } from '../operations/start.ts';
 import type { Logger } from '../telemetry/index.ts';
+import { orAborted } from './aborted.ts';
 import type { Caller } from './access/access.ts';
 import { type Admitted, allowedMethods, createGate, type Gate, identify, readBundle } from './access/gate.ts';
 import { RIGHTS } from './access/rights.ts';
 import { accessNotes, clientNotes } from './clients.ts';
 import { createSlots, type Slots } from './limits.ts';
-import { clusterMessage, operationMessage, operationResponse, policyMessage } from './messages.ts';
+import { clusterMessage, detailedCluster, operationMessage, operationResponse, policyMessage } from './messages.ts';
 import { checkReviewed, planResponse, requestOf, staleCopyNotes } from './plan.ts';
 import { resourceMessage } from './resource.ts';
 import { requestWithSource } from './source.ts';
@@ -78,7 +79,10 @@ function reading({ gate, clock, version, slowCalls }: Shared) {
     },
     async getCluster(request, context) {
       const { cluster } = await gate.admit(request, context, { verb: 'get', resource: 'talosclusters' });
-      return { cluster: clusterMessage(await cluster.overview()), nodes: [...(await cluster.nodes())] };
+      return {
+        cluster: detailedCluster(await cluster.overview(), cluster.selection),
+        nodes: [...(await cluster.nodes())],
+      };
     },
     async listPolicies({ namespace }, context) {
       return { policies: (await gate.listPolicies(namespace, context)).map(policyMessage) };
@@ -95,7 +99,7 @@ function reading({ gate, clock, version, slowCalls }: Shared) {
     },
     async getOperation(request, context) {
       const { cluster } = await gate.admit(request, context, { verb: 'get' });
-      const operation = await findOperation(cluster.store, request.name);
+      const operation = await orAborted(cluster, request.name, findOperation(cluster.store, request.name));
       const resource = resourceMessage(await cluster.stored(operation));
       return { ...(await operationResponse(cluster, operation)), resource };
     },

@@ -1,18 +1,30 @@
 import { create } from '@bufbuild/protobuf';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { type NextStep, NextStepSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
+import type { Selection } from '../operations/fleet/fleet.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { shownName } from '../rotation/workloads/names.ts';
 
 /** The words after `ichor` of a command for one cluster. */
-export function commandWords(command: string, selection: readonly string[]): string {
-  return [command, ...selection.map(shellQuote)].join(' ');
+export function commandWords(command: string, selection: Selection): string {
+  return [command, ...selection(command).map(shellQuote)].join(' ');
 }
 
-/** Converts an owner's step to its API message. `selection` holds the options that select the cluster. */
-export function stepMessage({ text, command, workloads, topic }: OwnerStep, selection: readonly string[]): NextStep {
+/** The name of a command that works on an existing cluster, and the rest of its sentence up to the next command. */
+const MENTION =
+  /\bichor ((?:cluster (?!import|register)|operation |config |etcd (?:backup )?)[a-z-]+)((?:(?!\.\s|\bichor ).)*)/g;
+
+/** Makes the commands in a sentence select the cluster, because a browser has no working directory to imply it. */
+export function withSelection(text: string, selection: Selection): string {
+  return text.replaceAll(MENTION, (whole, command: string, rest: string) =>
+    / (--dir|-n) /.test(rest) ? whole : `ichor ${commandWords(command, () => selection(command + rest))}${rest}`,
+  );
+}
+
+/** Converts an owner's step to its API message. */
+export function stepMessage({ text, command, workloads, topic }: OwnerStep, selection: Selection): NextStep {
   return create(NextStepSchema, {
-    text,
+    text: withSelection(text, selection),
     command: command ? commandWords(command, selection) : '',
     workloads: workloads?.items.map(({ owner }) => shownName(owner)) ?? [],
     workloadCount: workloads?.total ?? 0,

@@ -10,7 +10,8 @@ import type {
 import { type ClusterOverview, type FleetCluster, type NodeOverview, newestFirst } from '../operations/fleet/fleet.ts';
 import { isUnderWay } from '../operations/operations.ts';
 import { type Cell, progressTable } from '../operations/status/progress-table.ts';
-import { clusterMessage, detailedMessage, operationMessage } from './messages.ts';
+import { orAborted } from './aborted.ts';
+import { clusterMessage, detailedCluster, detailedMessage, operationMessage } from './messages.ts';
 
 const OPERATION_POLL_MS = 200;
 const CLUSTER_POLL_MS = 500;
@@ -32,7 +33,7 @@ export async function* watchOperation(
   watcher: Watcher,
 ): AsyncIterable<MessageInitShape<typeof WatchOperationResponseSchema>> {
   const states = changes(
-    () => Promise.all([cluster.peek(name), cluster.stop(), cluster.nodes()]),
+    () => Promise.all([orAborted(cluster, name, cluster.peek(name)), cluster.stop(), cluster.nodes()]),
     OPERATION_POLL_MS,
     watcher,
   );
@@ -57,7 +58,7 @@ export async function* watchCluster(
     }
     const [overview, nodes, operations, stop] = state;
     yield {
-      cluster: clusterMessage(overview),
+      cluster: detailedCluster(overview, cluster.selection),
       nodes: withActivity(nodes, operations),
       operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)),
     };
@@ -67,6 +68,7 @@ export async function* watchCluster(
 const ACTIVITIES: Readonly<Partial<Record<Cell, string>>> = {
   draining: 'Draining',
   rebooting: 'Rebooting',
+  late: 'Overdue',
   unreachable: 'Unreachable',
 };
 
@@ -75,7 +77,8 @@ function withActivity(nodes: readonly NodeOverview[], operations: readonly Talos
   const grids = operations.filter(isUnderWay).map((operation) => progressTable(operation, nodes).nodes);
   return nodes.map((node, row) => {
     const [activity] = grids.flatMap((grid) => grid[row]?.cells ?? []).flatMap((cell) => ACTIVITIES[cell] ?? []);
-    return { ...node, problem: activity ?? node.problem };
+    // A node's own problem says more than that it is overdue.
+    return { ...node, problem: (activity === ACTIVITIES.late && node.problem) || (activity ?? node.problem) };
   });
 }
 

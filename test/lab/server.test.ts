@@ -15,6 +15,7 @@ import { startServer } from '../../internal/server/server.ts';
 import { type EmbeddedStore, openEmbeddedStore } from '../../internal/store/index.ts';
 import { createSilentLogger } from '../../internal/telemetry/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
+import { AbortedSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
 import { aFolder } from '../builders/cli.ts';
 import { anOperation } from '../builders/rotation.ts';
@@ -300,5 +301,10 @@ describeReal("the server's API for operations", { loopback: true }, () => {
     await expect.poll(() => store.lockOwner(), PATIENT).toBeUndefined();
     expect(await store.listOperations()).toEqual([]);
     expect(await readFile(join(store.directory, 'secrets.yaml'), 'utf8')).toBe(secrets);
+    const gone = await api.getOperation(target).catch(ConnectError.from);
+    expect(gone.code).toBe(Code.NotFound);
+    expect(gone.findDetails(AbortedSchema)).toMatchObject([{ discarded: ['talos'], replaced: [], leaked: [] }]);
+    const unknown = await api.getOperation({ cluster, name: 'other' }).catch(ConnectError.from);
+    expect([unknown.code, unknown.details]).toEqual([Code.NotFound, []]);
   });
 });

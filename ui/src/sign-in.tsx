@@ -36,9 +36,9 @@ export function SignIn({ error }: { error?: ConnectError }): ReactNode {
           </Button>
         </Form>
         <p className="muted">
-          For the controller, use a Kubernetes token, such as one from <code>kubectl create token</code>. For{' '}
-          <code>ichor ui</code>, open the link that it printed. For a lab, <code>ichor lab status</code> prints the
-          link.
+          For the controller, use a Kubernetes token, such as one from{' '}
+          <code>kubectl create token ACCOUNT -n NAMESPACE</code>. For <code>ichor ui</code>, open the link that it
+          printed. For a lab, <code>ichor lab status DIRECTORY</code> prints the link.
         </p>
       </Page>
     </div>

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { resolve } from 'node:path';
 import { createDirectoryFleet } from '../../operations/fleet/directory.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { operationUnderWay } from '../../operations/operations.ts';
@@ -10,6 +11,7 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
+import { acceptedSelection } from '../open-target.ts';
 import { printLine } from '../output.ts';
 import { requester } from '../requester.ts';
 import { settleOf } from '../rotate/request.ts';
@@ -34,7 +36,12 @@ export async function serveUi(invocation: Invocation): Promise<ExitName> {
   const connections = await environment.connections();
   const ports = { store, connections, clock, evacuation: createEvacuationHook({ env, directory, signal }) };
   const access = createLocalAccess(await requester(invocation, cluster));
-  await using fleet = createDirectoryFleet({ ports, files, settings: settingsOf(rehearsal), log, signal });
+  // The user runs the UI's commands in another terminal, and perhaps in another directory.
+  const identity = text(options, 'identity');
+  const repeated = { ...options, ...(identity && { identity: resolve(environment.workingDirectory, identity) }) };
+  await using fleet = createDirectoryFleet({ ports, files, settings: settingsOf(rehearsal), log, signal }, (command) =>
+    acceptedSelection({ ...invocation, options: repeated }, cluster, command),
+  );
   await using server = await startServer({
     address: { port },
     fleet,

@@ -14,7 +14,14 @@ import type { AssessmentPorts } from '../status/read-assessment.ts';
 import { clusterStatus } from '../status/status.ts';
 import { LogPace } from '../workloads/log-pace.ts';
 import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
-import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
+import {
+  activeOperationOf,
+  type ClusterOverview,
+  type Fleet,
+  type FleetCluster,
+  type NodeOverview,
+  type Selection,
+} from './fleet.ts';
 
 /** The part of a cluster's overview that must be read from the nodes. */
 interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'findings' | 'next' | 'problem'> {
@@ -29,9 +36,13 @@ const BELIEVED_MS = 120_000;
 const NODE_LIST_MAX_AGE_MS = 60_000;
 
 /** A fleet of one cluster, named after its directory. Disposing of it stops a running operation between two steps. */
-export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDisposable {
+export function createDirectoryFleet(
+  options: DirectoryOptions,
+  selection: Selection = () => ['--dir', options.ports.store.directory],
+): Fleet & AsyncDisposable {
   const { store, clock } = options.ports;
   const name = basename(store.directory);
+  const commands = (remedy: Remedy): string[] => commandsOf(remedy, selection(remedy.args?.join(' ') ?? ''));
   const closing = new AbortController();
   const { idle, ...runner } = createDirectoryRunner({
     ...options,
@@ -48,7 +59,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
    */
   function latestSurvey(maxAgeMs: number): Survey {
     if (clock.monotonic() - surveyedAt > maxAgeMs) {
-      surveying ??= takeSurvey({ ...options.ports, logPace }, survey, runner.stop).then((taken) => {
+      surveying ??= takeSurvey({ ...options.ports, logPace }, survey, runner.stop, commands).then((taken) => {
         survey = taken;
         surveyedAt = clock.monotonic();
         surveying = undefined;
@@ -82,8 +93,8 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     cluster: name,
     store,
     files: options.files,
-    selection: ['--dir', store.directory],
-    commandsFor: (_, remedy) => commandsOf(remedy, ['--dir', store.directory]),
+    selection,
+    commandsFor: (_, remedy) => commands(remedy),
     overview,
     async stop() {
       const stop = await runner.stop();
@@ -129,6 +140,7 @@ async function takeSurvey(
   ports: DirectoryOptions['ports'] & AssessmentPorts,
   previous: Survey,
   stop: FleetCluster['stop'],
+  commands: (remedy: Remedy) => string[],
 ): Promise<Survey> {
   const checkedAt = new Date(ports.clock.now()).toISOString();
   const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown' }));
@@ -147,7 +159,7 @@ async function takeSurvey(
     const problem = incomplete ?? (unready > 0 ? `Nodes not ready: ${unready} of ${nodes.length}.` : '');
     const shown = (each: Remedy) => ({
       description: each.description,
-      commands: commandsOf(each, ['--dir', ports.store.directory]),
+      commands: commands(each),
     });
     const next = step && {
       ...shown(step),

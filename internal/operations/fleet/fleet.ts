@@ -33,6 +33,9 @@ export interface Fleet {
 /** An operation in the form in which its store keeps it. */
 export type StoredOperation = TalosOperation | OperationResource;
 
+/** The options with which an ichor command, such as `cluster status`, selects and opens one cluster. */
+export type Selection = (command: string) => readonly string[];
+
 /** One cluster as the server uses it. It hides the differences between a cluster directory and a TalosCluster. */
 export interface FleetCluster extends ClusterRef {
   readonly store: ClusterStore;
@@ -42,8 +45,7 @@ export interface FleetCluster extends ClusterRef {
   readonly readSource?: KubernetesStore['readSource'];
   /** The credentials that a hand-off updates, in a directory. */
   readonly files?: CredentialFiles;
-  /** The options with which an ichor command selects this cluster. */
-  readonly selection: readonly string[];
+  readonly selection: Selection;
   /** The command lines that each carry out a remedy of an operation. */
   commandsFor(operation: string, remedy: Remedy): string[];
   overview(): Promise<ClusterOverview>;

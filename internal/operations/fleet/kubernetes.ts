@@ -106,7 +106,7 @@ function openCluster(
     store,
     bundleSecret: resource.spec.bundleSecretRef.name,
     readSource: store.readSource,
-    selection: clusterSelection({ namespace, name }),
+    selection: () => clusterSelection({ namespace, name }),
     commandsFor: (operation, remedy) => controllerCommands({ namespace, name }, operation, remedy),
     overview: async () =>
       overviewOf(

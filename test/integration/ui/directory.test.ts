@@ -1,20 +1,24 @@
-import { spawn } from 'node:child_process';
+import { exec, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, it } from 'vitest';
 import { startLab } from '../../../internal/lab/lab.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { aFolder } from '../../builders/cli.ts';
 import { launchBrowser, openTab } from '../../real/ui/browser.ts';
 import { checkResource, finish, LAB, planAndStart } from '../../real/ui/journey.ts';
+import { apiClient } from '../../support/api-client.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
 
-async function startUi(directory: string): Promise<AsyncDisposable & { url: string }> {
+async function startUi(directory: string, ...options: string[]): Promise<AsyncDisposable & { url: string }> {
   const child = spawn(
     process.execPath,
-    [await builtIchor({ withUi: true }), 'ui', '--dir', directory, '--settle', '1s'],
+    [await builtIchor({ withUi: true }), 'ui', '--dir', directory, '--settle', '1s', ...options],
     {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, USER: 'operator' },
@@ -63,6 +67,63 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
         timeout: 60_000,
       })
       .toEqual([]);
+  });
+
+  it('marks a late node, ends an abort, and prints commands that open an encrypted bundle', {
+    timeout: 600_000,
+  }, async () => {
+    using folder = aFolder();
+    const [directory, keyFile] = [join(folder.path, 'lab'), join(folder.path, 'my key')];
+    await using lab = await startLab({ ...LAB, controlPlanes: 3, directory });
+    const [identity, encrypter] = [await generateX25519Identity(), new Encrypter()];
+    encrypter.addRecipient(await identityToRecipient(identity));
+    const bundle = join(directory, 'secrets.yaml');
+    await writeFile(bundle, await encrypter.encrypt(await readFile(bundle)));
+    await writeFile(keyFile, identity, { mode: 0o600 });
+    await using browser = await launchBrowser();
+    await using ui = await startUi(directory, '--identity', relative('.', keyFile));
+    await using tab = await openTab(browser, ui.url);
+    const { page } = tab;
+    const ichor = [process.execPath, await builtIchor({ withUi: true })].map(shellQuote).join(' ');
+    async function runShown(command: string): Promise<void> {
+      const line = await page.locator('.command code', { hasText: command }).first().textContent();
+      await promisify(exec)(line.replace('ichor', ichor), { cwd: folder.path });
+    }
+    const [url, token] = ui.url.split('/#token=');
+    const api = apiClient(url, { token });
+    const { operation } = await api.createOperation({
+      cluster: 'lab',
+      targets: ['talos', 'kubernetes', 'talos-token'],
+    });
+    const target = { cluster: 'lab', name: operation.name };
+    await expect
+      .poll(async () => (await api.getOperation(target)).operation.stage, { timeout: 120_000 })
+      .toBe('Accepting');
+
+    lab.break('etcd-stop', 'cp2');
+    await page.getByRole('link', { name: 'View rotation' }).click();
+    await page.getByRole('row', { name: /cp2.*Overdue/ }).waitFor();
+    expect(await page.locator('[role=status] .warning').textContent()).toContain('cp2');
+    await tab.inspect('late');
+    await tab.press('Pause');
+    lab.mend();
+    await runShown('operation resume');
+    await tab.see('Action required');
+
+    await tab.confirm('Abort');
+    await tab.see('The abort is complete');
+    await page.reload();
+    await tab.see('The cluster keeps its previous values of: Talos API CA, Kubernetes API CA.');
+    await tab.see('Replaced, and not rolled back: Talos join token.');
+    await tab.inspect('aborted');
+    await runShown('etcd backup now');
+
+    await page.getByRole('link', { name: 'Go to the cluster' }).click();
+    const banner = page.getByText('The backup of the secrets bundle is out of date');
+    await banner.waitFor();
+    await runShown('bundle-export');
+    await banner.waitFor({ state: 'detached' });
+    expect(tab.problems).toEqual([]);
   });
 
   it('rotates a choice of secrets after a leak', async () => {

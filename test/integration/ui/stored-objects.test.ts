@@ -354,6 +354,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
 
     await tab.page.getByRole('link', { name: 'prod' }).click();
     await tab.see(MARKUP);
+    await tab.see(`ichor cluster bundle-export -n ${namespace} --cluster prod`);
     await tab.inspect('cluster');
     await tab.page.getByRole('button', { name: 'Approve' }).waitFor();
     const store = openKubernetesStore(server, { namespace, name: 'prod' });

@@ -111,7 +111,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const { operation } = JSON.parse(exited(await run(`${TOKEN} --compromised --yes -o json`)));
     const store = await openEmbeddedStore({ directory: at('prod'), credentials: { env: owner.env } });
 
-    const { nextSteps } = await resultOf({ store, selection: [] }, operation);
+    const { nextSteps } = await resultOf({ store, selection: () => [] }, operation);
 
     expect(nextSteps[0].text).toMatch(new RegExp(`${short(departed)}.*sops updatekeys`));
     expect(nextSteps[1].text).toMatch(/^Commit and push secrets\.sops\.yaml/);

@@ -101,6 +101,7 @@ export async function finish(
     });
   }
   const { report } = JSON.parse(await readFile(json, 'utf8'));
+  expect(report).toMatchObject({ clusterName: 'lab', endpoint: expect.stringMatching(/^https:.*:6443$/) });
   expect(report.requestedBy).toContain(user);
   expect(report.signedBy.fingerprint).toBe(report.replaced[0].new);
   // Six services refused the old credentials: apid and kubelet on both nodes, trustd and kube-apiserver on one.

@@ -64,7 +64,7 @@ it.each([
   const store = await openEmbeddedStore({ directory: path });
   vi.spyOn(store, 'endpoints').mockResolvedValue([address]);
 
-  const { nextSteps } = await resultOf({ store, files: {}, selection: [] }, operation);
+  const { nextSteps } = await resultOf({ store, files: {}, selection: () => [] }, operation);
 
   expect(nextSteps.some(({ command }) => command.includes('--merge'))).toBe(merges);
 });

@@ -57,7 +57,7 @@ it.each([{}, { stage: 'AddedLater' }])(
 
     for (const line of SHOWING) expect(exited(await run(line)), line).not.toContain('undefined');
     const shown = operationMessage(
-      { namespace: '', cluster: 'prod', commandsFor: () => [] },
+      { namespace: '', cluster: 'prod', commandsFor: () => [], selection: () => [] },
       parse(stored),
       undefined,
       [],

@@ -5,6 +5,7 @@ import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.t
 import { api, type ClusterRef } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
 import { usePermissions } from '../api/permissions.ts';
+import { Command } from '../components/command.tsx';
 import { Badge, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
@@ -92,9 +93,8 @@ function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }):
       <Assessment cluster={cluster} target={target} />
       {cluster.backupStale && (
         <Notice tone="warning" title="The backup of the secrets bundle is out of date">
-          <p>
-            Export the current keys with <code>ichor cluster bundle-export</code>.
-          </p>
+          <p>Export the current keys.</p>
+          <Command line={cluster.exportCommand} />
         </Notice>
       )}
       {cluster.policyProblems.map((problem) => (

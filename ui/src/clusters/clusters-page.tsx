@@ -51,7 +51,7 @@ function Fleet({
   if (clusters.length === 0)
     return (
       <Empty title="No clusters">
-        Add one with <code>ichor cluster register</code>.
+        Add one with <code>ichor cluster register --dir DIRECTORY -n NAMESPACE</code>.
       </Empty>
     );
   const now = Date.now();

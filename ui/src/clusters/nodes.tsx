@@ -11,6 +11,7 @@ const STATES: Readonly<Record<string, Look>> = {
   'Not checked yet': { tone: 'neutral' },
   Draining: { tone: 'info', icon: 'spinner' },
   Rebooting: { tone: 'warning', icon: 'spinner' },
+  Overdue: { tone: 'warning' },
   Unreachable: { tone: 'danger' },
 };
 

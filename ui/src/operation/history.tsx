@@ -3,30 +3,38 @@ import { Button } from 'react-aria-components';
 import type { HistoryEntry } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
-import { dateTime, reasonTitle, timeOfDay } from '../format.ts';
+import { dateTime, reasonTitle, timeOfDay, words } from '../format.ts';
 
-export function History({ entries }: { entries: readonly HistoryEntry[] }): ReactNode {
+export function History({ entries, isFull }: { entries: readonly HistoryEntry[]; isFull: boolean }): ReactNode {
   return (
     <Card title="History">
       {entries.length === 0 && <p className="padded muted">No events yet.</p>}
       <Paged items={entries.toReversed()} size={12} label="events">
         {(page) => (
           <ol className="history">
-            {page.map((entry) => (
+            {page.map((entry, index) => (
               <Entry
                 key={`${entry.time?.seconds} ${entry.time?.nanos} ${entry.stage} ${entry.message}`}
                 entry={entry}
+                showsStage={entry.stage !== page[index - 1]?.stage}
               />
             ))}
           </ol>
         )}
       </Paged>
+      {isFull && <p className="card-foot muted">Only the first event of each stage and the latest events are kept.</p>}
     </Card>
   );
 }
 
 /** A heading and two lines of the message, until it is opened. */
-function Entry({ entry: { time, reason, message } }: { entry: HistoryEntry }): ReactNode {
+function Entry({
+  entry: { time, stage, reason, message },
+  showsStage,
+}: {
+  entry: HistoryEntry;
+  showsStage: boolean;
+}): ReactNode {
   const [isOpen, setOpen] = useState(false);
   const [isLong, setLong] = useState(false);
   const measure = useCallback((text: HTMLParagraphElement) => {
@@ -37,6 +45,7 @@ function Entry({ entry: { time, reason, message } }: { entry: HistoryEntry }): R
   }, []);
   return (
     <li>
+      {showsStage && <h3 className="muted">{words(stage)}</h3>}
       <div>
         <strong>{reasonTitle(reason)}</strong>
         {isLong && (

@@ -1,14 +1,13 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { Code } from '@connectrpc/connect';
-import { type ReactNode, useCallback } from 'react';
-import { Link } from 'react-aria-components';
-import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { type ReactNode, useCallback, useState } from 'react';
+import { AbortedSchema, type Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
 import { type May, usePermissions } from '../api/permissions.ts';
 import { Remedies } from '../components/command.tsx';
-import { Failure, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
-import { Empty, Page } from '../components/layout.tsx';
+import { Failure, type Look, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
+import { Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { dateTime, reasonTitle, span } from '../format.ts';
 import { ClusterApprovals } from '../policies/approval.tsx';
@@ -20,6 +19,7 @@ import { Credentials } from './credentials.tsx';
 import { History } from './history.tsx';
 import { NodeGrid } from './node-grid.tsx';
 import { Replacements, Rewrite, Stepper } from './panels.tsx';
+import { Removed } from './removed.tsx';
 import { Resource } from './resource.tsx';
 import { NextSteps, Outcome } from './result.tsx';
 import { shownWorkloads } from './steps.tsx';
@@ -36,6 +36,9 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   const action = useAction();
   const may = usePermissions(target, target.name);
   const { data, error } = remote;
+  const [abort] = error?.findDetails(AbortedSchema) ?? [];
+  const [seen, setSeen] = useState<OperationRef>();
+  if (data !== undefined && seen !== target) setSeen(target);
   return (
     <Page
       title={target.name}
@@ -51,14 +54,12 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
           </>
         )
       }
-      subtitle={data && subtitleOf(data)}
+      subtitle={abort ? `Aborted ${dateTime(abort.time)}` : data && subtitleOf(data)}
       actions={data && <Actions operation={data} action={action} may={may} />}
     >
       <Failure error={action.error} />
       {error?.code === Code.NotFound ? (
-        <Empty title="This operation does not exist">
-          Aborted and deleted operations are removed. <Link href={clusterPath(target)}>Go to the cluster</Link>
-        </Empty>
+        <Removed target={target} abort={abort} wasSeen={seen === target} />
       ) : (
         <Loaded remote={remote}>
           {(operation) => (
@@ -87,6 +88,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
   // While the operation runs, its nodes come first.
   const isOwnersTurn = isHandoff || state === 'Completed';
   const shown = isHandoff ? operation.stepsBeforeSwitch.flatMap(shownWorkloads) : [];
+  const look: Look = operation.late ? { tone: 'warning' } : lookOf(state);
   const isAdvised = state !== 'Completed' && reason !== 'AwaitingCredentials' && advice !== '';
   return (
     <>
@@ -94,7 +96,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
         {result || (state === 'Completed' && operation.workloadCount > 0) ? (
           <Outcome operation={operation} />
         ) : (
-          <Notice {...lookOf(state)} title={reasonTitle(reason, state === 'Blocked')}>
+          <Notice {...look} title={reasonTitle(reason, state === 'Blocked')}>
             <p>{message}</p>
             {isAdvised && (remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>)}
           </Notice>
@@ -116,7 +118,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
             <Credentials key={stage} operation={operation} may={may} />
           )}
         </div>
-        <History entries={operation.history} />
+        <History entries={operation.history} isFull={operation.historyFull} />
       </div>
       {!isOwnersTurn && <Workloads operation={operation} />}
     </>

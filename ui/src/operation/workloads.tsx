@@ -59,7 +59,7 @@ export function Workloads({ operation, shown = [] }: { operation: Operation; sho
       )}
       {workloadCount > workloads.length && (
         <p className="card-foot muted">
-          For the other {workloadCount - workloads.length}, run <code>ichor cluster status</code>.
+          For the other {workloadCount - workloads.length}, run <code>{operation.statusCommand}</code>.
         </p>
       )}
     </Card>

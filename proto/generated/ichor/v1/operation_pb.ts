@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/operation.proto.
  */
 export const file_ichor_v1_operation: GenFile = /*@__PURE__*/
-  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIqwICglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkSIAoGcmVzdWx0GB4gASgLMhAuaWNob3IudjEuUmVzdWx0EiIKCHJlbWVkaWVzGB8gAygLMhAuaWNob3IudjEuUmVtZWR5EhUKDWhhbmRvZmZfdG9rZW4YICABKAkSHAoUc3RhbGVfd29ya2xvYWRfc3RlcHMYISADKAkSLwoTc3RlcHNfYmVmb3JlX3N3aXRjaBgiIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEigKCXdvcmtsb2FkcxgjIAMoCzIVLmljaG9yLnYxLldvcmtsb2FkUm93EhYKDndvcmtsb2FkX2NvdW50GCQgASgFEh4KFmZhaWxpbmdfd29ya2xvYWRfY291bnQYJSABKAUSFwoPYXdhaXRzX291dGNvbWVzGCYgASgIIkoKEU9wZXJhdGlvblJlc291cmNlEicKCmNvbmRpdGlvbnMYASADKAsyEy5pY2hvci52MS5Db25kaXRpb24SDAoEeWFtbBgCIAEoCSKEAQoJQ29uZGl0aW9uEgwKBHR5cGUYASABKAkSDgoGc3RhdHVzGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIPCgdtZXNzYWdlGAQgASgJEjgKFGxhc3RfdHJhbnNpdGlvbl90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCK2AQoLV29ya2xvYWRSb3cSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSFAoMbGVmdF9iZWNhdXNlGAMgASgJEg8KB291dGNvbWUYBCABKAkSDgoGcmVhc29uGAUgASgJEg8KB2ZhaWxpbmcYBiABKAgSDwoHY29tbWFuZBgHIAEoCRIMCgRub3RlGAggASgJEg8KB3BlbmRpbmcYCSABKAgSEQoJZGlzbWlzc2VkGAogASgIIi8KBlJlbWVkeRITCgtkZXNjcmlwdGlvbhgBIAEoCRIQCghjb21tYW5kcxgCIAMoCSKKAQoGUmVzdWx0EiIKB3NlY3JldHMYASADKAsyES5pY2hvci52MS5WZXJkaWN0EiYKCm5leHRfc3RlcHMYAiADKAsyEi5pY2hvci52MS5OZXh0U3RlcBIUCgxsZWZ0X3RvX3VzZXIYAyADKAkSDAoEZ2FwcxgEIAMoCRIQCghoZWFkbGluZRgFIAEoCSI2CgdWZXJkaWN0Eg4KBnRhcmdldBgBIAEoCRIOCgZyZXN1bHQYAiABKAkSCwoDaG93GAMgASgJImMKCE5leHRTdGVwEgwKBHRleHQYASABKAkSDwoHY29tbWFuZBgCIAEoCRIRCgl3b3JrbG9hZHMYAyADKAkSFgoOd29ya2xvYWRfY291bnQYBCABKAUSDQoFdG9waWMYBSABKAkihQEKBkNsaWVudBIMCgRuYW1lGAEgASgJEgsKA2FwaRgCIAEoCRISCgpjcmVkZW50aWFsGAMgASgJEg0KBXN0YXRlGAQgASgJEi0KCWxhc3Rfc2VlbhgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGd2FpdmVkGAYgASgIIkAKBVN0YWdlEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSGgoScG9pbnRfb2Zfbm9fcmV0dXJuGAMgASgIIjkKDE5vZGVQcm9ncmVzcxIMCgRuYW1lGAEgASgJEgwKBHJvbGUYAiABKAkSDQoFY2VsbHMYAyADKAkiMwoPUmV3cml0ZVByb2dyZXNzEhEKCXJld3JpdHRlbhgBIAEoBRINCgV0b3RhbBgCIAEoBSJPCgtSZXBsYWNlbWVudBIOCgZ0YXJnZXQYASABKAkSFwoPb2xkX2ZpbmdlcnByaW50GAIgASgJEhcKD25ld19maW5nZXJwcmludBgDIAEoCSJoCgxIaXN0b3J5RW50cnkSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc3RhZ2UYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAliBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIugICglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkSIAoGcmVzdWx0GB4gASgLMhAuaWNob3IudjEuUmVzdWx0EiIKCHJlbWVkaWVzGB8gAygLMhAuaWNob3IudjEuUmVtZWR5EhUKDWhhbmRvZmZfdG9rZW4YICABKAkSHAoUc3RhbGVfd29ya2xvYWRfc3RlcHMYISADKAkSLwoTc3RlcHNfYmVmb3JlX3N3aXRjaBgiIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEigKCXdvcmtsb2FkcxgjIAMoCzIVLmljaG9yLnYxLldvcmtsb2FkUm93EhYKDndvcmtsb2FkX2NvdW50GCQgASgFEh4KFmZhaWxpbmdfd29ya2xvYWRfY291bnQYJSABKAUSFwoPYXdhaXRzX291dGNvbWVzGCYgASgIEgwKBGxhdGUYJyABKAgSFAoMaGlzdG9yeV9mdWxsGCggASgIEhYKDnN0YXR1c19jb21tYW5kGCkgASgJIqEBCgdBYm9ydGVkEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB21lc3NhZ2UYAiABKAkSEQoJZGlzY2FyZGVkGAMgAygJEhAKCHJlcGxhY2VkGAQgAygJEg4KBmxlYWtlZBgFIAMoCRImCgpuZXh0X3N0ZXBzGAYgAygLMhIuaWNob3IudjEuTmV4dFN0ZXAiSgoRT3BlcmF0aW9uUmVzb3VyY2USJwoKY29uZGl0aW9ucxgBIAMoCzITLmljaG9yLnYxLkNvbmRpdGlvbhIMCgR5YW1sGAIgASgJIoQBCglDb25kaXRpb24SDAoEdHlwZRgBIAEoCRIOCgZzdGF0dXMYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSOAoUbGFzdF90cmFuc2l0aW9uX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIrYBCgtXb3JrbG9hZFJvdxIMCgRuYW1lGAEgASgJEg4KBmFjdGlvbhgCIAEoCRIUCgxsZWZ0X2JlY2F1c2UYAyABKAkSDwoHb3V0Y29tZRgEIAEoCRIOCgZyZWFzb24YBSABKAkSDwoHZmFpbGluZxgGIAEoCBIPCgdjb21tYW5kGAcgASgJEgwKBG5vdGUYCCABKAkSDwoHcGVuZGluZxgJIAEoCBIRCglkaXNtaXNzZWQYCiABKAgiLwoGUmVtZWR5EhMKC2Rlc2NyaXB0aW9uGAEgASgJEhAKCGNvbW1hbmRzGAIgAygJIooBCgZSZXN1bHQSIgoHc2VjcmV0cxgBIAMoCzIRLmljaG9yLnYxLlZlcmRpY3QSJgoKbmV4dF9zdGVwcxgCIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEhQKDGxlZnRfdG9fdXNlchgDIAMoCRIMCgRnYXBzGAQgAygJEhAKCGhlYWRsaW5lGAUgASgJIjYKB1ZlcmRpY3QSDgoGdGFyZ2V0GAEgASgJEg4KBnJlc3VsdBgCIAEoCRILCgNob3cYAyABKAkiYwoITmV4dFN0ZXASDAoEdGV4dBgBIAEoCRIPCgdjb21tYW5kGAIgASgJEhEKCXdvcmtsb2FkcxgDIAMoCRIWCg53b3JrbG9hZF9jb3VudBgEIAEoBRINCgV0b3BpYxgFIAEoCSKFAQoGQ2xpZW50EgwKBG5hbWUYASABKAkSCwoDYXBpGAIgASgJEhIKCmNyZWRlbnRpYWwYAyABKAkSDQoFc3RhdGUYBCABKAkSLQoJbGFzdF9zZWVuGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZ3YWl2ZWQYBiABKAgiQAoFU3RhZ2USDAoEbmFtZRgBIAEoCRINCgVzdGF0ZRgCIAEoCRIaChJwb2ludF9vZl9ub19yZXR1cm4YAyABKAgiOQoMTm9kZVByb2dyZXNzEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRINCgVjZWxscxgDIAMoCSIzCg9SZXdyaXRlUHJvZ3Jlc3MSEQoJcmV3cml0dGVuGAEgASgFEg0KBXRvdGFsGAIgASgFIk8KC1JlcGxhY2VtZW50Eg4KBnRhcmdldBgBIAEoCRIXCg9vbGRfZmluZ2VycHJpbnQYAiABKAkSFwoPbmV3X2ZpbmdlcnByaW50GAMgASgJImgKDEhpc3RvcnlFbnRyeRIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVzdGFnZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDwoHbWVzc2FnZRgEIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
  * Targets, stages and reasons have the same values as in the TalosOperation resource.
@@ -246,6 +246,27 @@ export type Operation = Message<"ichor.v1.Operation"> & {
    * @generated from field: bool awaits_outcomes = 38;
    */
   awaitsOutcomes: boolean;
+
+  /**
+   * Whether the current wait has lasted longer than it should. `message` then has its cause.
+   *
+   * @generated from field: bool late = 39;
+   */
+  late: boolean;
+
+  /**
+   * Whether `history` is at its limit, so that it has only the first entry of an early stage.
+   *
+   * @generated from field: bool history_full = 40;
+   */
+  historyFull: boolean;
+
+  /**
+   * The complete command line that prints the cluster's status.
+   *
+   * @generated from field: string status_command = 41;
+   */
+  statusCommand: string;
 };
 
 /**
@@ -254,6 +275,58 @@ export type Operation = Message<"ichor.v1.Operation"> & {
  */
 export const OperationSchema: GenMessage<Operation> = /*@__PURE__*/
   messageDesc(file_ichor_v1_operation, 0);
+
+/**
+ * The detail of a `not_found` error for an operation that an abort has removed.
+ *
+ * @generated from message ichor.v1.Aborted
+ */
+export type Aborted = Message<"ichor.v1.Aborted"> & {
+  /**
+   * @generated from field: google.protobuf.Timestamp time = 1;
+   */
+  time?: Timestamp | undefined;
+
+  /**
+   * The stage in which it ended, and anything that the abort left behind.
+   *
+   * @generated from field: string message = 2;
+   */
+  message: string;
+
+  /**
+   * The targets whose new values were discarded.
+   *
+   * @generated from field: repeated string discarded = 3;
+   */
+  discarded: string[];
+
+  /**
+   * The join secrets that keep their new values.
+   *
+   * @generated from field: repeated string replaced = 4;
+   */
+  replaced: string[];
+
+  /**
+   * The targets whose leaked values are still in the bundle.
+   *
+   * @generated from field: repeated string leaked = 5;
+   */
+  leaked: string[];
+
+  /**
+   * @generated from field: repeated ichor.v1.NextStep next_steps = 6;
+   */
+  nextSteps: NextStep[];
+};
+
+/**
+ * Describes the message ichor.v1.Aborted.
+ * Use `create(AbortedSchema)` to create a new message.
+ */
+export const AbortedSchema: GenMessage<Aborted> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_operation, 1);
 
 /**
  * The stored TalosOperation. It holds no key.
@@ -279,7 +352,7 @@ export type OperationResource = Message<"ichor.v1.OperationResource"> & {
  * Use `create(OperationResourceSchema)` to create a new message.
  */
 export const OperationResourceSchema: GenMessage<OperationResource> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 1);
+  messageDesc(file_ichor_v1_operation, 2);
 
 /**
  * @generated from message ichor.v1.Condition
@@ -318,7 +391,7 @@ export type Condition = Message<"ichor.v1.Condition"> & {
  * Use `create(ConditionSchema)` to create a new message.
  */
 export const ConditionSchema: GenMessage<Condition> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 2);
+  messageDesc(file_ichor_v1_operation, 3);
 
 /**
  * @generated from message ichor.v1.WorkloadRow
@@ -396,7 +469,7 @@ export type WorkloadRow = Message<"ichor.v1.WorkloadRow"> & {
  * Use `create(WorkloadRowSchema)` to create a new message.
  */
 export const WorkloadRowSchema: GenMessage<WorkloadRow> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 3);
+  messageDesc(file_ichor_v1_operation, 4);
 
 /**
  * @generated from message ichor.v1.Remedy
@@ -420,7 +493,7 @@ export type Remedy = Message<"ichor.v1.Remedy"> & {
  * Use `create(RemedySchema)` to create a new message.
  */
 export const RemedySchema: GenMessage<Remedy> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 4);
+  messageDesc(file_ichor_v1_operation, 5);
 
 /**
  * @generated from message ichor.v1.Result
@@ -465,7 +538,7 @@ export type Result = Message<"ichor.v1.Result"> & {
  * Use `create(ResultSchema)` to create a new message.
  */
 export const ResultSchema: GenMessage<Result> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 5);
+  messageDesc(file_ichor_v1_operation, 6);
 
 /**
  * @generated from message ichor.v1.Verdict
@@ -495,7 +568,7 @@ export type Verdict = Message<"ichor.v1.Verdict"> & {
  * Use `create(VerdictSchema)` to create a new message.
  */
 export const VerdictSchema: GenMessage<Verdict> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 6);
+  messageDesc(file_ichor_v1_operation, 7);
 
 /**
  * @generated from message ichor.v1.NextStep
@@ -538,7 +611,7 @@ export type NextStep = Message<"ichor.v1.NextStep"> & {
  * Use `create(NextStepSchema)` to create a new message.
  */
 export const NextStepSchema: GenMessage<NextStep> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 7);
+  messageDesc(file_ichor_v1_operation, 8);
 
 /**
  * Its fields have the same values as in `status.clients`.
@@ -582,7 +655,7 @@ export type Client = Message<"ichor.v1.Client"> & {
  * Use `create(ClientSchema)` to create a new message.
  */
 export const ClientSchema: GenMessage<Client> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 8);
+  messageDesc(file_ichor_v1_operation, 9);
 
 /**
  * @generated from message ichor.v1.Stage
@@ -613,7 +686,7 @@ export type Stage = Message<"ichor.v1.Stage"> & {
  * Use `create(StageSchema)` to create a new message.
  */
 export const StageSchema: GenMessage<Stage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 9);
+  messageDesc(file_ichor_v1_operation, 10);
 
 /**
  * @generated from message ichor.v1.NodeProgress
@@ -631,7 +704,7 @@ export type NodeProgress = Message<"ichor.v1.NodeProgress"> & {
 
   /**
    * One for each of Operation.node_stages: `pending`, `applied`, `draining`, `rebooting`, `done`, `unaffected`,
-   * `unreachable` or `blocked`.
+   * or, for the node that holds up the operation, `late`, `unreachable` or `blocked`.
    *
    * @generated from field: repeated string cells = 3;
    */
@@ -643,7 +716,7 @@ export type NodeProgress = Message<"ichor.v1.NodeProgress"> & {
  * Use `create(NodeProgressSchema)` to create a new message.
  */
 export const NodeProgressSchema: GenMessage<NodeProgress> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 10);
+  messageDesc(file_ichor_v1_operation, 11);
 
 /**
  * @generated from message ichor.v1.RewriteProgress
@@ -667,7 +740,7 @@ export type RewriteProgress = Message<"ichor.v1.RewriteProgress"> & {
  * Use `create(RewriteProgressSchema)` to create a new message.
  */
 export const RewriteProgressSchema: GenMessage<RewriteProgress> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 11);
+  messageDesc(file_ichor_v1_operation, 12);
 
 /**
  * @generated from message ichor.v1.Replacement
@@ -694,7 +767,7 @@ export type Replacement = Message<"ichor.v1.Replacement"> & {
  * Use `create(ReplacementSchema)` to create a new message.
  */
 export const ReplacementSchema: GenMessage<Replacement> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 12);
+  messageDesc(file_ichor_v1_operation, 13);
 
 /**
  * @generated from message ichor.v1.HistoryEntry
@@ -726,5 +799,5 @@ export type HistoryEntry = Message<"ichor.v1.HistoryEntry"> & {
  * Use `create(HistoryEntrySchema)` to create a new message.
  */
 export const HistoryEntrySchema: GenMessage<HistoryEntry> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 13);
+  messageDesc(file_ichor_v1_operation, 14);
 

@@ -1,0 +1,50 @@
+import type { ReactNode } from 'react';
+import { Link } from 'react-aria-components';
+import type { Aborted } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import type { OperationRef } from '../api/client.ts';
+import { Notice } from '../components/feedback.tsx';
+import { Card, Empty } from '../components/layout.tsx';
+import { clusterPath } from '../routes.ts';
+import { targetList } from '../targets.ts';
+import { Steps } from './steps.tsx';
+
+interface RemovedProps {
+  readonly target: OperationRef;
+  readonly abort: Aborted | undefined;
+  /** Whether this page has shown the operation. */
+  readonly wasSeen: boolean;
+}
+
+/** The page of an operation that is not in the store. */
+export function Removed({ target, abort, wasSeen }: RemovedProps): ReactNode {
+  const link = <Link href={clusterPath(target)}>Go to the cluster</Link>;
+  if (abort === undefined)
+    return <Empty title={wasSeen ? 'The operation was deleted' : 'This operation does not exist'}>{link}</Empty>;
+  const { message, discarded, replaced, leaked, nextSteps } = abort;
+  return (
+    <>
+      <div role="status">
+        <Notice tone="success" title="The abort is complete">
+          {discarded.length > 0 && (
+            <p>The cluster keeps its previous values of: {targetList({ targets: discarded })}.</p>
+          )}
+          {replaced.length > 0 && <p>Replaced, and not rolled back: {targetList({ targets: replaced })}.</p>}
+          <p className="muted sentence">{message}</p>
+          {link}
+        </Notice>
+      </div>
+      {leaked.length > 0 && (
+        <Notice tone="danger" title="The leaked secrets still work">
+          <p>Start another rotation to replace them: {targetList({ targets: leaked })}.</p>
+        </Notice>
+      )}
+      {nextSteps.length > 0 && (
+        <Card title="Next steps">
+          <div className="padded">
+            <Steps steps={nextSteps} workloads={[]} />
+          </div>
+        </Card>
+      )}
+    </>
+  );
+}
