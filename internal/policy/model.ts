@@ -36,6 +36,8 @@ export interface ObservedCluster {
   /** Makes operation names unique to this policy and cluster. */
   readonly tag: string;
   readonly status: TalosClusterStatus | undefined;
+  /** The policy names it, but it does not exist or is being deleted. */
+  readonly isMissing?: boolean | undefined;
   /** Why the cluster could not be read. */
   readonly unavailable?: string | undefined;
   /** An older policy that rotates the same secrets on this cluster. */

@@ -84,7 +84,7 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
   const isRunUnverified = await lacksEvidence(context, policy, name, operations);
   const known = { name, tag, operations, isRunUnverified, status: cluster?.status };
   if (cluster === undefined || cluster.metadata.deletionTimestamp !== undefined) {
-    return { ...known, unavailable: `TalosCluster ${name} does not exist or is being deleted` };
+    return { ...known, isMissing: true, unavailable: `TalosCluster ${name} does not exist or is being deleted` };
   }
   const isPair = policy.spec.etcdEncryption?.deterministic !== undefined;
   return {

@@ -1,8 +1,24 @@
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
+import { objectsOf } from '../../../internal/store/kubernetes/index.ts';
+import { CLUSTER } from '../journeys/controller/management.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
 describe('the controller', () => {
+  it.each([
+    [['typo'], { status: 'False', reason: 'NoClusters', message: expect.stringContaining('typo') }],
+    [['typo', CLUSTER.name], { status: 'True' }],
+  ])('calls a policy for %j Ready only if one of its clusters exists', async (names, ready) => {
+    const { policy, management } = await aManagedCluster();
+    const { metadata } = await policy({ clusters: { names }, etcdEncryption: { interval: '168h' } });
+    await management.wait(10_000);
+
+    const { status } = await objectsOf(management.client, ROTATION_POLICY, CLUSTER.namespace).get(metadata.name);
+
+    expect(status.conditions.find(({ type }) => type === 'Ready')).toMatchObject(ready);
+  });
+
   it('does not rerun a finished operation that a backup tool has restored without its status', async () => {
     const cluster = await aManagedCluster();
     const { api, wait } = cluster.management;
