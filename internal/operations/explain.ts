@@ -7,7 +7,7 @@ import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
-import { reportText } from '../rotation/report-text.ts';
+import { explainedText } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
@@ -76,7 +76,7 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
     const own = remediesOf(decision, observation);
     const remedies = own && (await withStoreFirst(own, live));
-    const reported = { ...decision, ...reportText(decision, observation, own) };
+    const reported = { ...decision, ...explainedText(decision, observation, own) };
     return { explanation: explain(operation, reported, remedies), source: { looked: 'now' } };
   } catch (error) {
     const problem = messageOf(error);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../pkg/clock/index.ts';
 import { QUIET_MS } from '../rotation/report-text.ts';
 
-/** Retries closer together than this belong to one outage. */
+/** Calls that fail closer together than this belong to one outage, as do all attempts of one call. */
 const SAME_OUTAGE_MS = 45_000;
 
 /** Returns the `onWaiting` of a retry. For each outage it says once what it awaits, and after a minute the last error. */
@@ -9,12 +9,12 @@ export function waitNotice(
   clock: Pick<Clock, 'monotonic'>,
   say: (line: string) => void,
   awaited = 'the Kubernetes API',
-): (error: Error) => void {
+): (error: Error, hasFailedBefore?: boolean) => void {
   let lastAt = Number.NEGATIVE_INFINITY;
   let errorAt = Number.POSITIVE_INFINITY;
-  return (error) => {
+  return (error, hasFailedBefore = false) => {
     const now = clock.monotonic();
-    if (now - lastAt > SAME_OUTAGE_MS) {
+    if (!hasFailedBefore && now - lastAt > SAME_OUTAGE_MS) {
       errorAt = now + QUIET_MS;
       say(`waiting for ${awaited}`);
     } else if (now >= errorAt) {

@@ -6,7 +6,7 @@ import { decide } from './decide.ts';
 import { blockedBy, countDown, waitFor } from './decision.ts';
 import { passesByItself } from './hold.ts';
 import type { Observation } from './observation.ts';
-import { needsAdvice, reportText } from './report-text.ts';
+import { explainedText, needsAdvice, reportText } from './report-text.ts';
 import { awaitedText } from './wait-wording.ts';
 
 const ERROR = 'unreachable: Version on cp2: connection refused';
@@ -37,7 +37,7 @@ const textOf = (observation: Observation) => reportText(decide(observation), obs
 
 it.each<[string, Entry[]]>([
   ['has just begun', []],
-  ['has lasted 59 s', [[59, BOOT]]],
+  ['has lasted 299 s', [[299, BOOT]]],
   ['follows a long wait for something else', [[300, 'waiting for cp2 to shut down']]],
   [
     'was slow before the last change to a node',
@@ -52,12 +52,12 @@ it.each<[string, Entry[]]>([
 });
 
 it.each<[string, Entry[]]>([
-  ['has lasted a minute', [[60, BOOT]]],
+  ['has lasted five minutes', [[300, BOOT]]],
   ['has shown another error, and its start has left the history', [[1, `${BOOT}; last error: timeout`, 'timeout']]],
   [
     'alternates with another',
     [
-      [90, BOOT],
+      [330, BOOT],
       [50, 'waiting for etcd on cp2'],
       [20, BOOT],
     ],
@@ -94,7 +94,7 @@ it('leaves a countdown as it is, however long it lasts', () => {
 });
 
 it('gives advice about trouble only once a wait is late', () => {
-  const [early, late] = [rebooting([5, BOOT]), rebooting([65, BOOT])].map((each) => {
+  const [early, late] = [rebooting([5, BOOT]), rebooting([305, BOOT])].map((each) => {
     const step = { ...decide(each), ...textOf(each) };
     return [needsAdvice(step), explain(each.operation, step).advice];
   });
@@ -117,4 +117,45 @@ it('does not repeat what it awaits if the message begins with that', () => {
     awaits,
     wait.message,
   ]);
+});
+
+it('gives a fault of another node only a minute, even during a reboot', () => {
+  const awaits = 'waiting for etcd on cp3';
+  const own = waitFor({ reason: 'RebootingEtcd', awaits, message: 'etcd on cp3 is not running' });
+  const held = { ...own, limit: { cause: 'EtcdNotWhole cp3', until: ago(-120) } };
+
+  expect([59, 60].map((seconds) => reportText(held, rebooting([seconds, awaits])).subject.error)).toEqual([
+    undefined,
+    own.message,
+  ]);
+});
+
+it.each([
+  ['that wait', BOOT, 5, false],
+  ['that wait, which is late', BOOT, 305, true],
+  ['something else', 'waiting for the hand-off', 5, true],
+])('explains the cause of a wait if the stored status shows %s', (_, message, seconds, isTrouble) => {
+  const seen = rebooting([seconds, message]);
+  const operation = { ...seen.operation, status: { ...seen.operation.status, message } };
+
+  const text = explainedText(decide(seen), { ...seen, operation });
+
+  expect(text.message).toContain(ERROR);
+  expect(needsAdvice({ reason: 'RebootingEtcd', ...text })).toBe(isTrouble);
+});
+
+it('explains a wait without an error as normal, whatever is stored', () => {
+  const wait = countDown({ reason: 'SettlingAggregator', message: '90 s left' }, 90_000);
+
+  expect(needsAdvice({ ...wait, ...explainedText(wait, rebooting()) })).toBe(false);
+});
+
+it.each([
+  [1, [], 'waiting for kube-apiserver on cp1'],
+  [3, [], 'waiting for the Kubernetes API'],
+  [1, [{ name: 'w9', role: 'worker', stray: 'no-address' }] as const, 'waiting for a complete list of nodes'],
+])('names what an incomplete list awaits (control planes: %i, stray Nodes: %j)', (controlPlanes, strayNodes, text) => {
+  const seen = anObservation({ controlPlanes, status: { waits: [] } });
+
+  expect(textOf({ ...seen, machinesIncomplete: 'why', strayNodes }).message).toBe(text);
 });

@@ -11,6 +11,9 @@ import { awaitedText } from './wait-wording.ts';
 /** How long a wait says only what it awaits. Restarts and reboots cause errors in every healthy rotation. */
 export const QUIET_MS = 60_000;
 
+/** The same for a reboot, in which a server's firmware alone takes minutes. */
+const REBOOT_QUIET_MS = 300_000;
+
 /** The reasons whose waits describe their own progress, unless they have a limit or quote an error. */
 const IN_OWN_WORDS: ReadonlySet<Reason> = new Set<Reason>([
   ...USERS_TURN,
@@ -30,24 +33,49 @@ export interface ReportText {
 }
 
 /**
- * The message and subject that the status and every display give for a decision. A wait says what it awaits, and after
- * a minute adds its cause, which is then also `subject.error`. Any other decision keeps its own message.
+ * The message and subject that the status and every display give for a decision. A wait says what it awaits, and once
+ * it is late adds its cause, which is then also `subject.error`. Any other decision keeps its own message.
  */
 export function reportText(decision: Decision, observation: Observation, remedies?: readonly Remedy[]): ReportText {
+  const { brief, full } = wordingsOf(decision, observation, remedies);
+  return full && isLate(contextOf(observation), decision, brief.message) ? full : brief;
+}
+
+/**
+ * Like `reportText`, but the message always has the cause. That counts as an error unless the stored status shows the
+ * same wait and it is not late, because nothing else tells how long it has lasted.
+ */
+export function explainedText(decision: Decision, observation: Observation, remedies?: readonly Remedy[]): ReportText {
+  const { brief, full } = wordingsOf(decision, observation, remedies);
+  if (full === undefined) return brief;
+  const isStored = observation.operation.status.message === brief.message;
+  return isStored && !isLate(contextOf(observation), decision, brief.message)
+    ? { ...brief, message: full.message }
+    : full;
+}
+
+/** A decision without its cause and, for a wait that has one, with it. */
+function wordingsOf(
+  decision: Decision,
+  observation: Observation,
+  remedies: readonly Remedy[] | undefined,
+): { readonly brief: ReportText; readonly full?: ReportText } {
   const subject = subjectFor(decision, observation, remedies);
   const { message } = decision;
-  if (decision.kind !== 'wait') return { message, subject };
+  if (decision.kind !== 'wait') return { brief: { message, subject } };
   const { error, ...about } = subject;
   const isOwn = IN_OWN_WORDS.has(decision.reason) && decision.limit === undefined && error === undefined;
   const awaited = decision.awaits ?? (isOwn ? message : awaitedIn(decision, about, observation));
-  if (awaited === message || !isLate(contextOf(observation), awaited)) return { message: awaited, subject: about };
+  const brief = { message: awaited, subject: about };
+  if (awaited === message) return { brief };
   const full = message.startsWith(awaited) ? message : `${awaited}; last error: ${message}`;
-  return { message: full, subject: { ...about, error: error ?? message.replace(`${awaited}: `, '') } };
+  return { brief, full: { message: full, subject: { ...about, error: error ?? message.replace(`${awaited}: `, '') } } };
 }
 
-function awaitedIn({ reason }: Waiting, subject: Subject, { machines, operation }: Observation): string {
+function awaitedIn({ reason }: Waiting, subject: Subject, observation: Observation): string {
+  const { machines, operation } = observation;
   const { node } = subject;
-  if (reason !== 'RebootingEtcd' || node === undefined) return awaitedText({ reason, subject });
+  if (reason !== 'RebootingEtcd' || node === undefined) return awaitedText({ reason, subject }, observation);
   const machine = machines.find(({ name }) => name === node);
   if (machine === undefined || !isKnown(machine)) return `waiting for ${node} to boot`;
   return machine.talos.value.bootId === operation.status.caRotation.etcdRebootBootID
@@ -56,10 +84,10 @@ function awaitedIn({ reason }: Waiting, subject: Subject, { machines, operation 
 }
 
 /**
- * Whether the history shows a minute of this wait since Ichor last changed a node. The times add up, so that a process
+ * Whether the history shows too much of this wait since Ichor last changed a node. The times add up, so that a process
  * that keeps crashing cannot hide its error by alternating between two waits.
  */
-function isLate(context: Context, awaited: string): boolean {
+function isLate(context: Context, decision: Decision, awaited: string): boolean {
   const { now, operation } = context.observation;
   const { history, stage } = operation.status;
   const changedAt = now - sinceLastChange(context);
@@ -71,7 +99,10 @@ function isLate(context: Context, awaited: string): boolean {
     if (hasCause(entry) && [';', ':', ' ('].some((mark) => entry.message.startsWith(awaited + mark))) return true;
     if (entry.message === awaited) waitedMs += (next === undefined ? now : Date.parse(next.time)) - start;
   }
-  return waitedMs >= QUIET_MS;
+  // During a reboot, only a wait for some other fault has a limit of its own.
+  const isReboot =
+    decision.reason === 'RebootingEtcd' && context.status.etcdRebooting !== undefined && !('limit' in decision);
+  return waitedMs >= (isReboot ? REBOOT_QUIET_MS : QUIET_MS);
 }
 
 export function hasCause({ subject }: Pick<OperationStatus, 'subject'>): boolean {

@@ -1,5 +1,6 @@
 import type { Reason } from '../../api/v1alpha1/index.ts';
 import type { Blocker } from './decision.ts';
+import type { Observation } from './observation.ts';
 
 /** What a wait is for, by its reason. The message of such a wait is a finding, which often quotes an error. */
 const AWAITED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
@@ -31,7 +32,18 @@ const AWAITED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
 };
 
 /** Says what Ichor awaits because of this blocker, without anything that it found. */
-export function awaitedText({ reason, subject, machines, awaits }: Omit<Blocker, 'message'>): string {
+export function awaitedText(
+  { reason, subject, machines, awaits }: Omit<Blocker, 'message'>,
+  seen?: Observation,
+): string {
+  // Unless a stray Node explains it, the list is incomplete because no API server answers.
+  if (reason === 'MachineListIncomplete' && seen?.machinesIncomplete !== undefined && !seen.strayNodes?.length) {
+    const planes = seen.machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name);
+    return (
+      awaits ??
+      awaitedText({ reason: planes.length === 1 ? 'ApiServerNotReady' : 'KubernetesUnknown', machines: planes })
+    );
+  }
   const node = subject?.node ?? machines?.[0];
   const describe = AWAITED[subject?.component === 'kube-apiserver' ? 'ApiServerNotReady' : reason];
   return awaits ?? `waiting for ${describe?.(node ?? 'every node') ?? node ?? 'the cluster'}`;

@@ -12,7 +12,7 @@ export interface RetryOptions {
   readonly clock: Clock;
   readonly signal?: AbortSignal;
   /** Called before the first retry delay of this call, so that the caller can tell the user once. */
-  readonly onWaiting: (error: Error) => void;
+  readonly onWaiting: (error: Error, hasFailedBefore: boolean) => void;
 }
 
 /**
@@ -29,7 +29,7 @@ export async function retryHandoff<T>(call: () => Promise<T>, options: RetryOpti
     } catch (error) {
       const wait = Math.max(pause, isKubeError(error) ? (error.retryAfterMs ?? 0) : 0);
       if (!isTransient(error) || clock.monotonic() + wait > until) throw error;
-      options.onWaiting(error as Error);
+      options.onWaiting(error as Error, pause > FIRST_PAUSE_MS);
       await clock.sleep(wait, signal);
     }
   }

@@ -41,7 +41,7 @@ export interface Explanation {
   readonly history: OperationStatus['history'];
 }
 
-/** A result of `decide`, with the words of `reportText`. */
+/** A result of `decide`, with the words of `explainedText`. */
 type Reported = Decision & Pick<OperationStatus, 'subject'>;
 
 const NOTHING_TO_DO = 'Nothing. This is a normal step.';

@@ -55,7 +55,11 @@ export function rolloutTo(goalOf: (context: KeyContext) => Position): Rollout {
       return running === 1 ? whyNotLoaded(keys, node) : `${running} API servers are running`;
     }),
     awaitNode(context, blocker) {
-      const held = hold(context, { ...blocker, reason: 'ApiServerNotReady', awaits: awaitedText(blocker) });
+      const held = hold(context, {
+        ...blocker,
+        reason: 'ApiServerNotReady',
+        awaits: awaitedText(blocker, context.observation),
+      });
       // A wait must be told from an apply, by its component or else by its reason.
       const isOfNode = blocker.reason === 'ProvingMachine' && blocker.subject?.component === undefined;
       const reason = isOfNode ? blocker.reason : ROLLOUT_REASONS[goalOf(keysOf(context))];

@@ -7,7 +7,7 @@ export interface RetryPolicy {
   /** How long one call is repeated. */
   readonly windowMs: number;
   readonly signal?: AbortSignal | undefined;
-  readonly onWaiting?: ((error: KubeError) => void) | undefined;
+  readonly onWaiting?: ((error: KubeError, hasFailedBefore: boolean) => void) | undefined;
 }
 
 const FIRST_PAUSE_MS = 250;
@@ -24,6 +24,7 @@ export function withRetry(client: KubeClient, { clock, windowMs, signal, onWaiti
     async request<T>(request: KubeRequest): Promise<T> {
       const until = clock.monotonic() + windowMs;
       let refusals = 0;
+      let waits = 0;
       for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS)) {
         try {
           return await client.request<T>(request);
@@ -32,7 +33,7 @@ export function withRetry(client: KubeClient, { clock, windowMs, signal, onWaiti
           if (!isKubeError(error) || !error.transient) throw error;
           const waitMs = Math.max(pauseMs, error.retryAfterMs ?? 0);
           if (clock.monotonic() + waitMs > until) throw error;
-          onWaiting?.(error);
+          onWaiting?.(error, ++waits > 1);
           await clock.sleep(waitMs, signal);
         }
       }

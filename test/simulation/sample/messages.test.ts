@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { powerOff } from '../../../internal/simulator/index.ts';
+import { BRISK, powerOff } from '../../../internal/simulator/index.ts';
 import { openQuickStore } from '../journeys/quick-store.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { aCluster, exited } from './cli-cluster.ts';
@@ -28,6 +28,28 @@ it('neither stores nor prints anything like an error in a healthy rotation of ev
     expect(stored).toContain(text);
     expect(output).toContain(text);
   }
+});
+
+it('prints no error while the only control plane takes four minutes to boot', async () => {
+  const { ichor } = await aCaCluster(1, { timing: { ...BRISK, boot: [240_000, 240_000] } });
+
+  const output = exited(await ichor('cluster rotate --all --restart-policy needed --yes --follow'));
+
+  expect(output.split('\n').filter((line) => /^\d\d:/.test(line) && TROUBLE.test(line))).toEqual([]);
+  expect(output).toContain('waiting for cp1 to boot');
+  expect(output).not.toContain('list of nodes');
+});
+
+it('explains a node that went off while no process ran the rotation', async () => {
+  const { run, world } = await aCaCluster(1, { workers: 1 });
+  await run('cluster rotate --only talos --yes');
+  exited(await run('cluster credentials --acknowledge'));
+  powerOff(world, world.find('w1'));
+
+  const { stdout } = await run('operation explain');
+
+  expect(stdout).toContain('last error: w1');
+  expect(stdout).not.toContain('normal step');
 });
 
 it.each([
