@@ -347,6 +347,8 @@ export interface StoreObservation {
 export interface Observation extends ClientObservation {
   /** When it was completed, milliseconds since the epoch. */
   readonly now: number;
+  /** How far the wall clock is ahead of `now`, as after the host has slept; see `wallTime`. */
+  readonly aheadMs?: number | undefined;
   /** When this process first observed the operation, by the same clock as `now`. It has measured no earlier time. */
   readonly watchedSince: number;
   /** The possible clock error: how much older than it really is a time stored by an earlier process may appear. */

@@ -3,6 +3,7 @@ import type { StatusPatch } from '../../rotation/decision.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import type { Route } from '../../rotation/keys/route.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
+import { wallDate } from '../../rotation/wall-time.ts';
 import { readKeyRecord, type StoredKeyRecord } from '../../store/key-record.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
@@ -48,8 +49,13 @@ export function nowOf({ time, observed }: KeyActor): string {
   return new Date(time.now(observed.observation.operation)).toISOString();
 }
 
+/** The date of a check in the report. Unlike `nowOf`, it includes the time that the host has slept. */
+export function dateOf({ time, observed: { observation } }: KeyActor): string {
+  return wallDate({ now: time.now(observation.operation), aheadMs: observation.aheadMs });
+}
+
 /** The result of a check that passed, for the audit log and the report. */
 export function passed(actor: KeyActor, check: string, message: string, patch: StatusPatch): EffectResult {
   const others = (actor.context.status.evidence ?? []).filter((each) => each.check !== check);
-  return { found: message, patch: { ...patch, evidence: [...others, { check, time: nowOf(actor), message }] } };
+  return { found: message, patch: { ...patch, evidence: [...others, { check, time: dateOf(actor), message }] } };
 }

@@ -7,6 +7,7 @@ import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { finalLayout, layoutAt, needsPatch } from '../../rotation/keys/route.ts';
 import { unproved } from '../../rotation/proof.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
+import { wallDate } from '../../rotation/wall-time.ts';
 import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
 
 type History = KeyRotationStatus['history'];
@@ -84,12 +85,12 @@ function nodesOf(context: KeyContext): NonNullable<KeyRotationStatus['nodes']> {
 
 function historyOf(
   { history, activeKey, targetKey }: KeyRotationStatus,
-  { operation, decision, stage, now }: StatusUpdate,
+  { operation, decision, observation, stage, now }: StatusUpdate,
 ): History {
   if (targetKey === undefined) return history;
   const { name } = operation.metadata;
   const state = decision.reason === 'Abandoning' ? 'Interrupted' : stateOf(stage);
-  const ending = (state === 'Completed' || state === 'Interrupted') && { endedAt: now };
+  const ending = (state === 'Completed' || state === 'Interrupted') && { endedAt: wallDate(observation) };
   const [latest, ...older] = history;
   const isOurs =
     latest?.operation === name &&

@@ -6,7 +6,7 @@ import { KMS_UNCHANGED_CHECK } from '../../rotation/keys/kms.ts';
 import { ciphersFor, keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { keysLost, layoutAt, POSITIONS } from '../../rotation/keys/route.ts';
 import type { EffectResult } from '../track.ts';
-import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
+import { dateOf, type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 import { type TestSecrets, testSecretsOf } from './fixture.ts';
 import { objectsToMove, unchangedText } from './kms-objects.ts';
 import { type LastScan, rememberScan, standingScan } from './last-scan.ts';
@@ -115,7 +115,7 @@ function verified(
   });
   const evidence = (patch?.evidence ?? []).filter(({ check }) => check !== KMS_UNCHANGED_CHECK);
   const message = `no object was re-encrypted: ${unchangedText(writer)}`;
-  if (moved === 0) evidence.push({ check: KMS_UNCHANGED_CHECK, time: nowOf(actor), message });
+  if (moved === 0) evidence.push({ check: KMS_UNCHANGED_CHECK, time: dateOf(actor), message });
   return { ...result, patch: { ...patch, evidence } };
 }
 

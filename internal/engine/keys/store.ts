@@ -23,7 +23,7 @@ import { pruneRetiredKeys, readCurrentKeys, readRetiredKeys, retireKeys } from '
 import { EffectRefusedError } from '../act/effect-error.ts';
 import { givenBundle } from '../source/bundle.ts';
 import type { EffectResult } from '../track.ts';
-import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
+import { dateOf, type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
 import { standingScan } from './last-scan.ts';
 import { createKeyMaterial } from './material.ts';
 import { objectsNeeding } from './storage.ts';
@@ -102,7 +102,7 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
   const notes = position === 'Before' ? [] : await pruneOldKeys(actor);
   if (notes.length === 0) return scanned;
   const others = (scanned.patch?.evidence ?? []).filter(({ check }) => notes.every((note) => note.check !== check));
-  const evidence = [...others, ...notes.map((note) => ({ ...note, time: nowOf(actor) }))];
+  const evidence = [...others, ...notes.map((note) => ({ ...note, time: dateOf(actor) }))];
   return { found: [message, ...notes.map((note) => note.message)].join('; '), patch: { ...scanned.patch, evidence } };
 }
 

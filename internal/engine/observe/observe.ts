@@ -183,6 +183,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const unlisted = (await unlistedBeside?.(machines)) ?? earlier?.unlisted;
   const observation: Observation = {
     now: memory.time.now(operation),
+    aheadMs: ports.clock.now() - memory.time.now(operation),
     watchedSince: memory.time.since(operation),
     clockErrorMs: clockErrorMs(operation, machines),
     operation,

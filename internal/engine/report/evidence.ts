@@ -6,6 +6,7 @@ import type { KeyMachine } from '../../rotation/keys/observation.ts';
 import { changesSigner } from '../../rotation/keys/targets.ts';
 import { leftOutNote } from '../../rotation/membership/exclusions.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { wallDate } from '../../rotation/wall-time.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';
 import { leftOutProbes } from './left-out.ts';
@@ -17,14 +18,19 @@ import { leftOutProbes } from './left-out.ts';
 export function evidenceOf({
   operation,
   now,
+  aheadMs,
   machines,
   refusals = [],
   clients,
   accessChanges,
   join,
-}: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals' | 'clients' | 'accessChanges' | 'join'>): Evidence {
+}: Pick<
+  Observation,
+  'operation' | 'now' | 'aheadMs' | 'machines' | 'refusals' | 'clients' | 'accessChanges' | 'join'
+>): Evidence {
   const { metadata, spec, status } = operation;
   const [cluster] = machines.flatMap(({ talos }) => (talos.known && talos.value.cluster) || []);
+  const completedAt = wallDate({ now, aheadMs });
   return {
     clusterName: cluster?.clusterName,
     // A URL may hold a password.
@@ -35,7 +41,7 @@ export function evidenceOf({
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION],
     confirmations: confirmationsOf(operation),
     startedAt: metadata.creationTimestamp,
-    completedAt: new Date(now).toISOString(),
+    completedAt,
     replaced: replacementsOf(operation),
     nodes: machines.map(({ name, role, talos, node }) => ({
       name,
@@ -49,7 +55,7 @@ export function evidenceOf({
       ...identityProof(operation, machines),
       ...leftOutProbes(operation, machines, replacementsOf(operation)),
     ],
-    checks: status.keyRotation?.evidence ?? repairsOf(operation, now),
+    checks: status.keyRotation?.evidence ?? repairsOf(operation, completedAt),
     objectsRewritten: status.keyRotation?.rewrite?.done,
     oldCredentialUse: oldCredentialUse({ operation, clients }),
     accessChanges,
@@ -62,8 +68,7 @@ function externalIssuerIn(machines: readonly Partial<KeyMachine>[]): string | un
   return machines.map(({ keys }) => (keys?.known ? keys.value.externalIssuer : undefined)).find(Boolean);
 }
 
-function repairsOf({ status }: TalosOperation, now: number): Evidence['checks'] {
-  const time = new Date(now).toISOString();
+function repairsOf({ status }: TalosOperation, time: string): Evidence['checks'] {
   return (status.repair?.restored ?? []).map(({ machine, targets }) => ({
     check: `Repair of ${machine}`,
     time,

@@ -14,6 +14,7 @@ import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { remediesOf } from '../../rotation/remedies/index.ts';
 import { reportText } from '../../rotation/report-text.ts';
+import { wallDate } from '../../rotation/wall-time.ts';
 import type { OperationChange } from '../ports.ts';
 import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
@@ -61,7 +62,7 @@ export function statusOf(input: StatusInput): OperationStatus {
     ...(observation.clients && { clients: bounded(observation.clients) }),
     conditions: conditionsOf(operation, decision, conditions, now),
     history: historyOf(status, { time: now, stage, reason: decision.reason, message, subject }),
-    ...(stage === 'Done' && status.completedAt === undefined ? { completedAt: now } : {}),
+    ...(stage === 'Done' && status.completedAt === undefined ? { completedAt: wallDate(observation) } : {}),
   };
 }
 

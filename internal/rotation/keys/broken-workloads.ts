@@ -1,9 +1,9 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
-import { timestamp } from '../context.ts';
 import type { Decision } from '../decision.ts';
 import { act, blockedBy } from '../decision.ts';
 import { someNames } from '../names.ts';
 import { forHeldWorkloads } from '../remedies/workloads.ts';
+import { wallDate } from '../wall-time.ts';
 import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
 import { shownName } from '../workloads/names.ts';
 import { leftRecord, withRecords } from '../workloads/records.ts';
@@ -108,7 +108,7 @@ function listed(
 ): Decision | undefined {
   const message = workloads.length === 0 ? undefined : `${text}: ${heldText(workloads)}`;
   if (evidence.find((each) => each.check === check)?.message === message) return undefined;
-  const entry = message === undefined ? [] : [{ check, time: timestamp(shared), message }];
+  const entry = message === undefined ? [] : [{ check, time: wallDate(shared.observation), message }];
   const after = {
     evidence: [...evidence.filter((each) => each.check !== check), ...entry],
     workloads: withRecords(shared.observation.operation.status.caRotation, workloads.map(leftRecord)),

@@ -38,6 +38,8 @@ export function switchOf(operation: TalosOperation, secret: PodSecret): Switch {
 }
 
 /** The latest that a node's clock can have shown at a time in the status, by default the completion. */
-export function endOf({ status }: TalosOperation, time: string = status.completedAt ?? ''): number {
+export function endOf({ status }: TalosOperation, time?: string): number {
+  // Only the completion is dated by the wall clock.
+  if (time === undefined) return Date.parse(status.completedAt ?? '') + CLOCKS_APART_MS;
   return Date.parse(time) + (status.caRotation.clockJumpMs ?? 0) + CLOCKS_APART_MS;
 }
