@@ -124,7 +124,8 @@ export const NODE_DESCRIPTIONS = {
   'spec.retiredNodes[].memberID': 'Its etcd member. Needed only to retire a second machine of the same name.',
   'spec.retiredNodes[].replace': 'Waits for a new control plane before continuing.',
   'status.caRotation.retiredNodes': 'The control planes that the operation has removed.',
-  'status.caRotation.leftOutNodes': 'The excluded workers that were not up to date at the end of the last stage.',
+  'status.caRotation.leftOutNodes':
+    'The excluded workers that were behind at the end of the last stage, and those whose Node vanished in a reboot.',
   'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',
   'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
   'status.caRotation.takenDown': 'The workloads that the current drain has moved, and waits for.',
@@ -152,12 +153,12 @@ export const NODE_REASONS = {
   UpgradeStaged:
     'A Talos upgrade is waiting for the next boot of this node. Reboot the node yourself to finish the upgrade, or cancel it with talosctl meta delete 0x07.',
   TimeServerUnreachable:
-    'After a boot, Talos starts etcd and the kubelet only when a time server has answered. Fix NTP, or set a bootTimeout in the time settings of the machine config. Ichor checks again every minute.',
+    'After a boot, Talos starts etcd and the kubelet only when a time server has answered. Fix NTP, or set a bootTimeout in the time settings of the machine config. Ichor checks again every minute. On an IPv6-only node this can be a false alarm, because the check in Talos tries one address of each server and prefers IPv4: add a time server by its IPv6 address.',
   AwaitingStorage:
     'Before a reboot, Ceph and Longhorn must be as healthy as they were before the first. Let them recover, or repair what the message names. To reboot anyway, use --ignore-storage.',
   InvalidExclusion:
     'Name only workers in --exclude-node or spec.excludeNodes, as kubectl get nodes shows them. A lost control plane is retired instead.',
-  NodesLeftOut: 'Ichor records which excluded workers are behind. It updates one that returns in time.',
+  NodesLeftOut: 'Ichor records which excluded or vanished workers are behind. It updates one that returns in time.',
   RetiringNode: 'A lost control plane is being removed from etcd and Kubernetes.',
   RetireRefused:
     'A control plane can be retired only while it is unreachable and the others form a quorum. Restore the others, or withdraw the request with ichor operation retire-node --node NAME --cancel.',

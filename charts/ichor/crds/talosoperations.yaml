@@ -1040,7 +1040,7 @@ spec:
                       minimum: 0
                       exclusiveMinimum: true
                     leftOutNodes:
-                      description: The excluded workers that were not up to date at the end of the last stage.
+                      description: The excluded workers that were behind at the end of the last stage, and those whose Node vanished in a reboot.
                       type: array
                       items:
                         type: string

@@ -4,6 +4,7 @@ import type { MachineObservation, Observation } from '../observation.ts';
 import { isApproved } from './approvals.ts';
 import { leftOutNote } from './exclusions.ts';
 import { concernsWorkers, isExcluded, unlistedWorkers } from './participation.ts';
+import { vanishedWorkers } from './vanished.ts';
 
 /** Chooses an operation's next step, ignoring the workers that it does not wait for, such as excluded ones. */
 type Decide = (observation: Observation) => Decision;
@@ -25,7 +26,7 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
   const skipped = others.filter((each) => isExcluded(operation, each));
   if (excluded.length + skipped.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
 
-  const leftOut = skipped.map(({ name }) => name);
+  const leftOut = [...new Set([...skipped.map(({ name }) => name), ...vanishedWorkers(observation)])];
   for (const worker of excluded) {
     const own = stepIfIncluded(observation, worker, decide);
     if (own === undefined) {
@@ -44,15 +45,15 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
 }
 
 /**
- * Adds the unreachable excluded workers to the last message of an abort. An abort can neither roll back a worker that
- * is unreachable, nor give it the join secrets that stay replaced.
+ * Adds the unreachable excluded and the vanished workers to the last message of an abort. It can neither roll back a
+ * worker that is unreachable, nor give it the join secrets that stay replaced.
  */
-function namingAway(
-  decision: Decision,
-  { operation, join }: Observation,
-  excluded: readonly MachineObservation[],
-): Decision {
-  const away = excluded.filter(({ talos }) => !talos.known).map(({ name }) => name);
+function namingAway(decision: Decision, observation: Observation, excluded: readonly MachineObservation[]): Decision {
+  const { operation, join } = observation;
+  const away = [
+    ...excluded.filter(({ talos }) => !talos.known).map(({ name }) => name),
+    ...vanishedWorkers(observation),
+  ];
   if (decision.kind !== 'act' || decision.effect.kind !== 'abandon' || away.length === 0) return decision;
   const isReplaced = operation.status.joinRotation?.secrets.some((each) => join?.bundle[each.name] === each.new);
   const note = isReplaced ? leftOutNote(operation, away) : `${away.join(', ')} could not be checked`;
@@ -99,6 +100,6 @@ function endsStage(decision: Decision): decision is Act & { effect: { kind: 'ent
 
 function record(names: readonly string[]): Decision {
   if (names.length === 0)
-    return updateStatus('NodesLeftOut', 'every excluded node is up to date', { leftOutNodes: undefined });
+    return updateStatus('NodesLeftOut', 'no node is left out any more', { leftOutNodes: undefined });
   return updateStatus('NodesLeftOut', `going on without ${names.join(', ')}`, { leftOutNodes: [...names] });
 }

@@ -16,6 +16,7 @@ import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
 import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
+import { noteVanished } from '../membership/vanished.ts';
 import type { MachineObservation } from '../observation.ts';
 import { isServing } from '../restart.ts';
 import { withoutCutOff } from '../track.ts';
@@ -39,7 +40,16 @@ export function rebooting(context: Context): Decision | undefined {
   const machine = context.observation.machines.find((each) => each.name === name);
   if (machine === undefined && context.observation.machinesIncomplete === undefined) {
     const message = `${name} was rebooting, and has been excluded or has left the cluster`;
-    return updateStatus('RebootingEtcd', message, { ...MARKER_GONE, evacuation: undefined });
+    return updateStatus('RebootingEtcd', message, {
+      ...MARKER_GONE,
+      evacuation: undefined,
+      ...noteVanished(context, name),
+    });
+  }
+  const successor = context.observation.strayNodes?.find((each) => each.name === name)?.successor;
+  if (successor !== undefined) {
+    const message = `${successor.name} now has the address of ${name} (${successor.address}); if that is its new name, run kubectl delete node ${name}`;
+    return blockedBy({ reason: 'MachineListIncomplete', message, subject: { node: name } });
   }
   if (machine === undefined || !isKnown(machine)) return away(context, name, machine && whyAway(machine));
   return machine.talos.value.bootId === context.status.etcdRebootBootID
@@ -139,7 +149,7 @@ function back(context: Context, machine: KnownMachine): Decision {
   const blocker = firstOf(AFTER_REBOOT, withoutCutOff(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;
-    const awaits = awaitedText(blocker);
+    const awaits = awaitedText(blocker, context.observation);
     const wait = waitFor(withRebooted(machine, { ...blocker, reason: 'RebootingEtcd', message, awaits }));
     if (passesByItself(blocker) && isPartOfReboot(machine, blocker))
       return isOverdue(context) ? blockedBy({ ...blocker, message }) : wait;
