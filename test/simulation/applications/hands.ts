@@ -17,6 +17,12 @@ export function heal(site: Site, app: App): void {
   for (const pod of [...crashing, ...livePods(app).filter(isSick)]) deletePod(site, pod, 'owner');
 }
 
+export function makeRoom({ room, tell }: Site): void {
+  tell('the owner lifts any quota, and doubles the memory of the nodes');
+  room.quota = undefined;
+  room.nodeMemory *= 2;
+}
+
 /** Waits for as long as an application's missing pods need to start. */
 export async function awaitStart(site: Site, app: App): Promise<void> {
   if (app.needed && servingCount(app.needed) === 0) await awaitStart(site, app.needed);

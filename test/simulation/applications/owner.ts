@@ -1,7 +1,7 @@
 import { type OperationStatus, SKIP_RESTART_ANNOTATION, type WorkloadRow } from '../../../api/v1alpha1/index.ts';
 import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
 import { type Block, type Check, type Fail, names, rowOf, type Scene, type Status } from './checks/check.ts';
-import { awaitStart, heal, pass, replacePods, rolloutRestart } from './hands.ts';
+import { awaitStart, heal, makeRoom, pass, replacePods, rolloutRestart } from './hands.ts';
 import type { Scenario } from './scenario.ts';
 import { type Result, type Terminal, TIMEOUT_SECONDS } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
@@ -16,6 +16,7 @@ import {
   usesStaleToken,
 } from './world/model.ts';
 import { restorePower } from './world/nodes.ts';
+import { lacksRoom } from './world/room.ts';
 
 /** A run in progress. */
 export interface Session {
@@ -153,6 +154,7 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
   const fixable = named.filter(
     (app) =>
       app.pods.some((pod) => isSick(pod) || isHung(pod)) ||
+      lacksRoom(site, app) ||
       app.budget ||
       app.webhook ||
       app.spec.strategy === 'OnDelete',
@@ -174,6 +176,7 @@ async function runRemedy({ scene, terminal, fail }: Session, args: readonly stri
 
 async function repairApp(site: Site, app: App, message: string): Promise<void> {
   if (app.pods.some(isSick)) heal(site, app);
+  else if (lacksRoom(site, app)) makeRoom(site);
   else if (app.pods.some(isHung)) {
     site.tell(`the owner deletes the stuck pods of ${app.spec.name} by force`);
     app.pods = app.pods.filter((pod) => !isHung(pod));
@@ -222,7 +225,8 @@ async function answerAlarm(session: Session, app: App, { command, outcome }: Wor
   } else if (scenario.onAlarm === 'dismiss' && app.spec.kind !== 'Database') {
     site.tell(`the owner dismisses the alarm of ${app.spec.name}`);
     app.annotations = { ...app.annotations, [SKIP_RESTART_ANNOTATION]: 'true' };
-  } else if (outcome === 'Down') heal(site, app);
+  } else if (lacksRoom(site, app)) makeRoom(site);
+  else if (outcome === 'Down') heal(site, app);
   else {
     if (scenario.mishap?.what === 'failed-repair') app.breaks = () => true;
     if (command?.includes('rollout restart')) rolloutRestart(site, app);

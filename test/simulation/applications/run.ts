@@ -10,6 +10,7 @@ import { outagesAreShort } from './checks/downtime.ts';
 import { noAvoidableOutage } from './checks/outages.ts';
 import { waitsEnd } from './checks/waits.ts';
 import { workingIsTrue } from './checks/working.ts';
+import { createMeter, type Result } from './corpus/result.ts';
 import { pass } from './hands.ts';
 import { interrupt, planMishap } from './mishaps.ts';
 import { lookAfter, rotate, type Session } from './owner.ts';
@@ -35,6 +36,7 @@ export interface Outcome {
   readonly story: readonly string[];
   /** Whether the script ended with no workload down, if it ran. */
   readonly didScriptEnd: boolean | undefined;
+  readonly result: Result;
 }
 
 const CHECKS = [
@@ -66,7 +68,8 @@ export async function run(scenario: Scenario): Promise<Outcome> {
 
   const { scene, checks } = watch(site, fail);
   const comparison = noWorseThanScript(scene, fail);
-  checks.push(comparison);
+  const meter = createMeter(scene);
+  checks.push(comparison, meter);
 
   const terminal = await createTerminal(site, folder.path, checks, (stage, output) => {
     if (scene.plan === '') site.tell(`the plan:\n${output.trimEnd().replaceAll(folder.path, '.')}`);
@@ -83,7 +86,8 @@ export async function run(scenario: Scenario): Promise<Outcome> {
   // An owner who forbids the drain has asked for less than the script does.
   const isComparable = flags.includes('etcd') && !flags.includes('--drain never') && !mishap && !isLeakResponse(scene);
   const didScriptEnd = isComparable ? await compare(scenario, comparison, story) : undefined;
-  return { failures: [...failures.values()], story, didScriptEnd };
+  const found = [...failures.values()];
+  return { failures: found, story, didScriptEnd, result: meter.result(found.map(({ rule }) => rule)) };
 }
 
 /** The scenario's world, just before the rotation. */
@@ -91,7 +95,7 @@ async function setUp(scenario: Scenario, story: string[]): Promise<Pick<Session,
   const { seed, controlPlanes, workers, apps, bootSeconds, cordoned } = scenario;
   const world = await createCluster(seed, { controlPlanes, workers, shape: 'typed', version: '1.14.1' });
   if (bootSeconds) Object.assign(world.timing, { boot: [bootSeconds * 1_000, bootSeconds * 1_000] });
-  const site = await createSite(world, apps);
+  const site = await createSite(world, apps, scenario);
   site.tell = (text) => story.push(`${new Date(world.clock.now()).toISOString().slice(11, 19)} ${text}`);
   return { site, uncordon: cordoned && cordonByOthers(world, world.find(cordoned)) };
 }
@@ -113,14 +117,15 @@ async function compare(scenario: Scenario, comparison: Comparison, story: string
 
 /** Shows the site to the checks from now on. */
 export function watch(site: Site, fail: Fail): { scene: Scene; checks: Check[] } {
-  const { world, apps, log, powerless } = site;
-  const scene: Scene = { world, apps, log, powerless, typed: [], plan: '', attempts: new Map() };
+  const { world, apps, room, log, powerless } = site;
+  const scene: Scene = { world, apps, room, log, powerless, typed: [], plan: '', attempts: new Map() };
   const checks = CHECKS.map((create) => create(scene, fail));
   site.onTick = () => {
     for (const check of checks) check.tick?.();
   };
   site.onStop = (pod, cause) => {
-    if (cause !== 'owner' && cause !== 'power loss') for (const check of checks) check.stopping?.(pod, cause);
+    if (!['owner', 'power loss', 'preemption'].includes(cause))
+      for (const check of checks) check.stopping?.(pod, cause);
   };
   return { scene, checks };
 }

@@ -3,10 +3,10 @@ import { withLongWaits } from './long-waits.ts';
 import type { Mishap } from './mishaps.ts';
 import { withObstacles } from './obstacles.ts';
 import { weighted } from './weighted.ts';
-import { type AppSpec, type ClientSpec, isOrdered, isStateful } from './world/model.ts';
+import { type AppSpec, type ClientSpec, isOrdered, isStateful, type RoomSpec } from './world/model.ts';
 
 /** All inputs of one run. */
-export interface Scenario {
+export interface Scenario extends Readonly<RoomSpec> {
   readonly seed: number;
   readonly controlPlanes: number;
   readonly workers: number;

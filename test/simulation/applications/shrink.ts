@@ -15,6 +15,7 @@ const TRAITS = [
   'initSeconds',
   'detachSeconds',
   'webhook',
+  'priority',
 ] as const;
 
 function* simpler(scenario: Scenario): Generator<Scenario> {
@@ -23,7 +24,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
   for (const [index, { name }] of apps.entries())
     if (apps.length > 1 && !apps.some(({ needs }) => needs === name))
       yield { ...scenario, apps: apps.toSpliced(index, 1) };
-  for (const key of ['mishap', 'bootSeconds', 'cordoned', 'onBlock', 'onAlarm'])
+  for (const key of ['mishap', 'bootSeconds', 'cordoned', 'quota', 'autoscales', 'onBlock', 'onAlarm'])
     if (scenario[key]) yield { ...scenario, [key]: undefined };
   for (const [index, app] of apps.entries()) {
     const changes = [

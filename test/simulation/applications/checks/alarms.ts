@@ -1,5 +1,6 @@
 import { SKIP_RESTART_ANNOTATION } from '../../../../api/v1alpha1/index.ts';
 import { type App, type Client, type ClientSpec, clientsOf, isServing, servingCount } from '../world/model.ts';
+import { lacksRoom } from '../world/room.ts';
 import { type Check, type Fail, rowOf, type Scene, type Status, soundCount } from './check.ts';
 import { describe } from './working.ts';
 
@@ -13,9 +14,10 @@ const STEADY = { calls: 10, ms: 300_000 };
 
 /**
  * W3: a healthy workload raises no alarm, and does not stay unknown if all its containers call steadily. One that Ichor
- * stopped or cut off raises an alarm, and keeps it until it works, is gone or is dismissed.
+ * stopped, displaced or cut off raises an alarm, and keeps it until it works, is gone or is dismissed.
  */
-export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
+export function alarmsAreTrue(scene: Scene, fail: Fail): Check {
+  const { world, apps, log } = scene;
   const before = new Map(apps.map((app) => [app, servingCount(app)]));
   const [troubledAt, readyAt] = [new Map<App, number>(), new Map<App, number>()];
   const [stopped, alarmed] = [new Set<App>(), new Set<App>()];
@@ -74,6 +76,8 @@ export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
     else if (missed) fail('W3 a lost API raises an alarm', `${describe(app, missed)} is cut off, but ${said}`);
     else if (stopped.has(app) && soundCount(app) < app.replicas && since(readyAt.get(app)) >= LAG_MS)
       fail('W3 a workload that is down raises an alarm', said);
+    else if (servingCount(app) === 0 && lacksRoom(scene, app) && since(readyAt.get(app)) >= LAG_MS)
+      fail('W3 a displaced workload raises an alarm', said);
   }
 
   return {

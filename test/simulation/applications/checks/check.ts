@@ -13,9 +13,10 @@ import {
   servingCount,
 } from '../world/model.ts';
 import { isWithdrawn } from '../world/nodes.ts';
+import { placesOn } from '../world/room.ts';
 
 /** What the checks see: the world, what the owner typed, and what Ichor printed. */
-export interface Scene extends Pick<Site, 'world' | 'apps' | 'log' | 'powerless'> {
+export interface Scene extends Pick<Site, 'world' | 'apps' | 'room' | 'log' | 'powerless'> {
   /** The arguments of the rotation's commands so far. */
   readonly typed: string[];
   /** What the rotation printed before it began. */
@@ -112,12 +113,20 @@ export function holdsMajority(app: App, pods: number): boolean {
 }
 
 /** How many of an application's pods could run without this node. */
-export function roomWithout(scene: Scene, { spec, replicas, disks, pods }: App, node: string | undefined): number {
+export function roomWithout(scene: Scene, app: App, node: string | undefined): number {
+  const { spec, replicas, disks, pods } = app;
   const isOpen = (name: string): boolean =>
     !isWithdrawn(scene, name) || pods.some((pod) => pod.node === name && isServing(pod));
-  const others = nodesFor(scene.world, spec).filter((name) => name !== node && isOpen(name));
+  const others = nodesFor(scene.world, spec).filter(
+    (name) => name !== node && isOpen(name) && placesOn(scene, app, name) > 0,
+  );
   if (spec.placement === 'local') return [...disks.values()].filter((name) => others.includes(name)).length;
   if (spec.placement === 'apart' || spec.kind === 'DaemonSet') return Math.min(replicas, others.length);
-  if (others.some((name) => !isWithdrawn(scene, name))) return replicas;
-  return pods.filter((pod) => others.includes(pod.node)).length;
+  const places = others.map((name) =>
+    isWithdrawn(scene, name) ? pods.filter((pod) => pod.node === name).length : placesOn(scene, app, name),
+  );
+  return Math.min(
+    replicas,
+    places.reduce((sum, count) => sum + count, 0),
+  );
 }

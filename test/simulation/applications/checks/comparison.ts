@@ -4,6 +4,9 @@ import { type Block, type Check, type Fail, names, type Scene } from './check.ts
 /** By how much Ichor's longest outage may exceed the script's. */
 const SLACK_SECONDS = 60;
 
+/** From this excess on, an outage is a matter of safety. */
+const HARMFUL_SECONDS = 300;
+
 /** The etcd CA needs a round of reboots in Accepting, and one in Dropping. */
 const ROUNDS = 2;
 
@@ -90,8 +93,9 @@ export function noWorseThanScript(scene: Scene, fail: Fail): Comparison {
       if (needless !== undefined) fail('W8 Ichor ends without help if the script does', needless);
       for (const [name, seconds] of outages.longest) {
         const least = script.longest.get(name) ?? 0;
-        if (seconds > least + SLACK_SECONDS)
-          fail("W8 an outage is about as short as the script's", `${name} was down for ${seconds} s, not ${least} s`);
+        const message = `${name} was down for ${seconds} s, not ${least} s`;
+        if (seconds > least + SLACK_SECONDS) fail("W8 an outage is about as short as the script's", message);
+        if (seconds >= least + HARMFUL_SECONDS) fail("W8 no outage is five minutes longer than the script's", message);
       }
     },
   };

@@ -45,7 +45,7 @@ export function cordonsEnd(scene: Scene, fail: Fail): Check {
         const { name, node } = machine;
         if (hasIchorsCordon(machine)) follow(name);
         else cordons.delete(name);
-        if (node.isCordonForeign && !node.unschedulable) fail("W7 the owner's cordon stays", `${name} is uncordoned`);
+        if (node?.isCordonForeign && !node.unschedulable) fail("W7 the owner's cordon stays", `${name} is uncordoned`);
       }
     },
     command(line) {

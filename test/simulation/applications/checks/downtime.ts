@@ -1,14 +1,6 @@
-import {
-  type App,
-  graceOf,
-  isServing,
-  isSick,
-  livePods,
-  nodesThatFit,
-  type Pod,
-  servingCount,
-} from '../world/model.ts';
+import { type App, graceOf, isServing, isSick, livePods, type Pod, servingCount } from '../world/model.ts';
 import { isWithdrawn } from '../world/nodes.ts';
+import { nodesThatFit } from '../world/room.ts';
 import { type Check, type Fail, isLeakResponse, isSkipped, patienceSeconds, type Scene } from './check.ts';
 
 /** What an outage may last beyond a pod's start and its node's reboot: the pod's termination, and Ichor's polls. */
@@ -37,7 +29,7 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
   function awaitsNeighbour(pod: Pod): boolean {
     const isSlow = (app: App): boolean => graceOf(app) > patienceSeconds(scene);
     const alongside = apps.filter((each) => !isSlow(each) || isSlow(pod.app)).flatMap(({ pods }) => pods);
-    const nodes = nodesThatFit(world, pod);
+    const nodes = nodesThatFit(scene, pod);
     return alongside.some((each) => isStoppingSlowly(each) && nodes.includes(each.node));
   }
 
@@ -46,7 +38,7 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
     const isInService = (name: string): boolean => !world.find(name).isRebooting && world.find(name).isUp;
     return livePods(app).find((pod) => {
       if (pod.node !== undefined || pod.isBroken) return false;
-      const nodes = nodesThatFit(world, pod);
+      const nodes = nodesThatFit(scene, pod);
       return nodes.every(isCordoned) && nodes.some(isInService);
     });
   }
@@ -55,6 +47,11 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
     const { needed } = app;
     if (servingCount(app) > 0 || livePods(app).some(isSick) || isSkipped(scene, app)) return void moving.delete(app);
     if (app.pods.some((pod) => isStoppingSlowly(pod) || scene.powerless.has(pod.node))) return;
+    // Another pod has taken the room that this one had.
+    if (app.spec.memory && keptOut(app)) {
+      drained.set(app, drained.get(app) ?? 0);
+      return void moving.delete(app);
+    }
     // Ichor cannot know what an application needs, so a start may wait for another that moves too.
     moving.set(app, needed && servingCount(needed) === 0 && !drained.has(needed) ? 0 : seconds + 1);
     if (seconds === app.spec.startSeconds + (app.spec.detachSeconds ?? 0) + SLACK_SECONDS)
@@ -79,7 +76,7 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
       if (!isServing(pod) || isLeakResponse(scene) || !(cause === 'reboot' || isCordoned(node))) return;
       // A skip accepts that the owner's own cordon keeps the pod down.
       if (isSkipped(scene, app) && isWithdrawn(scene, node)) return;
-      const canMove = nodesThatFit(world, pod).some((name) => name !== node && !isWithdrawn(scene, name));
+      const canMove = nodesThatFit(scene, pod).some((name) => name !== node && !isWithdrawn(scene, name));
       if (!canMove) drained.set(app, drained.get(app) ?? 0);
       else if (servingCount(app) === 1) moving.set(app, 0);
     },

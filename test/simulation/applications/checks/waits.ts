@@ -9,6 +9,7 @@ import {
   usesStaleToken,
 } from '../world/model.ts';
 import { hasIchorsCordon, isWithdrawn } from '../world/nodes.ts';
+import { lacksRoom } from '../world/room.ts';
 import {
   type Block,
   type Check,
@@ -29,8 +30,9 @@ const STALE_MS = 60_000;
 
 /**
  * W4: a block names its cause. That is a node which is off, has the owner's cordon, or whose last attempt was
- * interrupted. Or it is a workload that has become worse, whose restart cannot finish, whose pods on that node must not
- * stop, or whose pod needs longer to start or stop than a drain waits. An advised skip names no other workload, and leads on. No drain begins that a budget rules out.
+ * interrupted. Or it is a workload that has become worse or lacks room, whose restart cannot finish, whose pods on that
+ * node must not stop, or whose pod needs longer to start or stop than a drain waits. An advised skip names no other
+ * workload, and leads on. No drain begins that a budget rules out.
  */
 export function waitsEnd(scene: Scene, fail: Fail): Check {
   const { world, apps } = scene;
@@ -65,6 +67,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
 
   function isCause(app: App, { reason, message }: Block): boolean {
     if (soundCount(app) < soundBefore.get(app) || world.clock.now() - slowAt.get(app) <= STALE_MS) return true;
+    if (lacksRoom(scene, app)) return true;
     const isKeptOut = (node: string): boolean =>
       servingOn(app, node).length > 0 && roomWithout(scene, app, node) < servingCount(app);
     if (nodesAtFault(message).some(isKeptOut)) return true;

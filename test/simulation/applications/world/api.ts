@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { reachesEtcd } from '../../../../internal/simulator/index.ts';
+import { NODES } from '../../../../internal/simulator/kube/nodes.ts';
 import { PODS } from '../../../../internal/simulator/kube/pods.ts';
 import { resourceAt } from '../../../../internal/simulator/kube/registry.ts';
 import { apiVersionOf, conflict, type Resource } from '../../../../internal/simulator/kube/resource.ts';
@@ -13,7 +14,7 @@ import {
   failure,
 } from '../../../../internal/simulator/kube-api.ts';
 import { budgetAllows } from '../../../../internal/simulator/workloads.ts';
-import type { KubeObject, WorkloadObject } from '../../../../pkg/kube/index.ts';
+import type { KubeObject, NodeObject, WorkloadObject } from '../../../../pkg/kube/index.ts';
 import { deletePod } from './kubelet.ts';
 import { type App, desiredHealthy, type Pod, processOf, readyCount, type Site } from './model.ts';
 import * as objects from './objects.ts';
@@ -27,7 +28,9 @@ export const WEBHOOK = 'evictions.example.com';
 /** The simulator's API server, with the applications' objects added. */
 export function createApi(site: Site): typeof answer {
   const resources = [
+    nodeResource(site),
     podResource(site),
+    { ...extended(site, '', 'ResourceQuota', () => []), list: () => objects.quotas(site) },
     ...['Deployment', 'StatefulSet', 'DaemonSet'].map((kind) => workloadResource(site, 'apps', kind)),
     workloadResource(site, objects.OPERATOR_GROUP, 'Database'),
     extended(site, 'apps', 'ReplicaSet', objects.replicaSets),
@@ -61,6 +64,15 @@ function extended({ apps }: Site, group: string, kind: string, objectsOf: (app: 
   return {
     ...(base ?? { ...names, namespaced: true, columns: [] }),
     list: (world) => [...(base?.list(world) ?? []), ...apps.filter(({ isDeleted }) => !isDeleted).flatMap(objectsOf)],
+  };
+}
+
+function nodeResource(site: Site): Resource {
+  const sized = (node?: KubeObject): KubeObject | undefined => node && objects.sizedNode(site, node as NodeObject);
+  return {
+    ...NODES,
+    list: (world) => NODES.list(world).map(sized),
+    find: (world, name) => sized(NODES.find(world, name)),
   };
 }
 

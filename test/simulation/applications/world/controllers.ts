@@ -1,19 +1,27 @@
 import { deletePod } from './kubelet.ts';
-import { type App, isOrdered, livePods, nodesFor, nodesThatFit, type Pod, readyCount, type Site } from './model.ts';
+import { type App, isOrdered, livePods, nodesFor, type Pod, readyCount, type Site } from './model.ts';
+import { quotaRefusal } from './room.ts';
+import { isNodeReady, schedule } from './scheduler.ts';
 
 /** One pass of the application's controller, and of the scheduler. */
 export function control(site: Site, app: App, now: number): void {
   if (app.isDeleted) return;
   for (const pod of app.pods) if (now >= pod.movesAt) deletePod(site, pod, 'eviction');
+  const { overQuota } = app;
+  app.overQuota = undefined;
   if (app.spec.kind === 'Deployment') controlDeployment(site, app, now);
   else controlSlots(site, app, now);
-  for (const pod of livePods(app)) pod.node ??= schedule(site, pod);
+  // A condition keeps its first message for as long as it holds.
+  app.overQuota &&= overQuota ?? app.overQuota;
+  for (const pod of livePods(app)) if (pod.node === undefined) schedule(site, pod);
 }
 
-/** A kubelet that shuts down reports its Node as not ready. */
-function isNodeReady({ world }: Site, name: string): boolean {
-  const { node, isUp } = world.find(name);
-  return isUp && node?.ready === 'True';
+/** Adds a pending pod, unless the quota refuses it. */
+function request(site: Site, app: App, revision: number, now: number, slot?: string): void {
+  const refusal = quotaRefusal(site, app);
+  const name = `${app.spec.name}-r${revision}-p${app.created + 1}`;
+  if (refusal === undefined) create(app, revision, now, slot);
+  else app.overQuota = { revision, message: `pods "${name}" is forbidden: ${refusal}`, since: now };
 }
 
 /** Adds a pending pod. */
@@ -29,6 +37,7 @@ export function create(app: App, revision: number, now: number, slot?: string): 
     revision,
     createdAt: now,
     annotations: app.revisions[revision].annotations,
+    nominated: app.spec.startsOn?.[app.created - 1],
     restarts: 0,
     isReady: false,
     readyChangedAt: now,
@@ -45,11 +54,13 @@ function controlSlots(site: Site, app: App, now: number): void {
   const revision = app.revisions.length - 1;
   const slots =
     spec.kind === 'DaemonSet' ? nodesFor(site.world, spec) : Array.from({ length: replicas }, (_, index) => `${index}`);
+  app.replicas = slots.length;
   const podIn = (slot: string): Pod | undefined => app.pods.find((pod) => pod.slot === slot);
   for (const slot of slots) {
     const finished = app.finished.find((pod) => pod.slot === slot);
     if (finished) deletePod(site, finished, 'deletion');
-    else if (!podIn(slot) && (spec.kind !== 'DaemonSet' || isNodeReady(site, slot))) create(app, revision, now, slot);
+    else if (!podIn(slot) && (spec.kind !== 'DaemonSet' || isNodeReady(site, slot)))
+      request(site, app, revision, now, slot);
     if (isOrdered(spec) && !podIn(slot)?.isReady) return;
   }
   const next = spec.strategy === 'OnDelete' ? undefined : nextToUpdate(app, slots.map(podIn));
@@ -72,7 +83,7 @@ function controlDeployment(site: Site, app: App, now: number): void {
   else roll(app);
   for (const [revision, { size }] of app.revisions.entries()) {
     const pods = livePods(app).filter((pod) => pod.revision === revision);
-    for (let count = pods.length; count < size; count += 1) create(app, revision, now);
+    for (let count = pods.length; count < size; count += 1) request(site, app, revision, now);
     pods.sort((a, b) => Number(b.isReady) - Number(a.isReady));
     for (const pod of pods.slice(size)) deletePod(site, pod, 'rollout');
   }
@@ -101,19 +112,4 @@ function roll(app: App): void {
     room -= removed;
     spare -= Math.max(0, removed - unready);
   }
-}
-
-/** Mostly spreads an application's pods. The real scheduler also weighs free resources, so it does not always. */
-function schedule(site: Site, { app, slot }: Pod): string | undefined {
-  const { spec, random, disks } = app;
-  if (spec.kind === 'DaemonSet') return slot;
-  const podsOn = (name: string): number => app.pods.filter(({ node }) => node === name).length;
-  const fitting = nodesThatFit(site.world, { app, slot }).filter(
-    (name) => isNodeReady(site, name) && !site.world.find(name).node.unschedulable,
-  );
-  if (fitting.length === 0) return undefined;
-  const fewest = Math.min(...fitting.map(podsOn));
-  const chosen = random.pick(random.chance(0.85) ? fitting.filter((name) => podsOn(name) === fewest) : fitting);
-  if (spec.placement === 'local') disks.set(slot, chosen);
-  return chosen;
 }

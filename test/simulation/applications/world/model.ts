@@ -42,9 +42,15 @@ export interface AppSpec {
    * - `apart`: at most one pod on a node.
    * - `local`: each pod is bound to the disk of its first node.
    * - `pinned`: a node selector names the first control plane.
-   * - `large`: only the first control plane has room for it, which only the scheduler knows.
+   * - `large`: it requests more memory than an ordinary node has, and the first control plane has plenty.
    */
   readonly placement?: 'apart' | 'local' | 'pinned' | 'large';
+  /** What each pod requests, in GiB. A DaemonSet must request nothing. */
+  readonly memory?: number;
+  /** A pod that finds no room preempts pods of a lower priority. The default is 0. */
+  readonly priority?: number;
+  /** The nodes of its first pods, where chance might leave no room for a later application. */
+  readonly startsOn?: readonly string[];
   /**
    * How many seconds a pod needs to stop. The kubelet kills it at the end of its grace period.
    * - `hangs`: it cannot be killed, as with a dead NFS mount, and stays until its node reboots.
@@ -132,6 +138,11 @@ export interface Pod {
   readonly createdAt: number;
   annotations: Readonly<Record<string, string>>;
   node?: string;
+  /** The node that the scheduler tries first, and keeps room on. */
+  nominated?: string;
+  /** The scheduler's message, while no node takes it. */
+  whyPending?: string;
+  isPreempted?: boolean;
   /** When its kubelet first saw it. */
   admittedAt?: number;
   /** When its init container started. */
@@ -176,17 +187,33 @@ export interface App {
   readonly attachments: Map<string | undefined, { readonly node: string; unusedSeconds: number; isStranded?: boolean }>;
   /** Whether a new pod in this slot is broken. */
   breaks: (slot: string | undefined) => boolean;
+  /** Set while the quota refuses a pod that its controller needs. */
+  overQuota?: { readonly revision: number; readonly message: string; readonly since: number };
   leader?: Pod;
   isDeleted?: boolean;
   created: number;
 }
 
-export type StopCause = 'eviction' | 'deletion' | 'rollout' | 'reboot' | 'owner' | 'power loss';
+export type StopCause = 'eviction' | 'deletion' | 'rollout' | 'reboot' | 'owner' | 'power loss' | 'preemption';
+
+export interface RoomSpec {
+  /** How many GiB the applications' namespace may request. */
+  quota?: number;
+  /** Whether the cluster gains a worker two minutes after a pod finds no node. */
+  autoscales?: boolean;
+}
+
+export interface Room extends RoomSpec {
+  /** The allocatable GiB of an ordinary node. */
+  nodeMemory: number;
+  readonly hasLargeNode: boolean;
+}
 
 /** A simulated cluster with applications. */
 export interface Site {
   readonly world: World<Mint>;
   readonly apps: App[];
+  readonly room: Room;
   readonly log: AuditLog;
   /** When the applications' history ends, and a rotation can begin. */
   readonly beginsAt: number;
@@ -228,19 +255,10 @@ export const usesStaleToken = (app: App): boolean => clientsOf(app).some(({ isSt
 
 export const processOf = ({ name, plane }: SimMachine): string => `${name}/${plane?.apiServer.instance}`;
 
-/** The nodes that the application's node selector allows, and that have room for it. */
+/** The nodes that the application's node selector allows. */
 export function nodesFor(world: World, { onControlPlanes, placement }: AppSpec): string[] {
-  if (placement === 'pinned' || placement === 'large') return [PINNED_NODE];
-  return (onControlPlanes ? world.planes() : world.machines()).map(({ name }) => name);
-}
-
-/** The nodes that could take a new pod for this slot, if they are up and not cordoned. */
-export function nodesThatFit(world: World, { app, slot }: Pick<Pod, 'app' | 'slot'>): string[] {
-  const { spec, pods, disks } = app;
-  if (spec.kind === 'DaemonSet') return [slot];
-  return nodesFor(world, spec).filter((name) =>
-    spec.placement === 'apart' ? !pods.some(({ node }) => node === name) : (disks.get(slot) ?? name) === name,
-  );
+  if (placement === 'pinned') return [PINNED_NODE];
+  return (onControlPlanes ? world.planes() : world.machines()).flatMap(({ name, node }) => (node ? name : []));
 }
 
 /** How many ready pods the budget demands. */

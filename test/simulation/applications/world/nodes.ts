@@ -20,7 +20,7 @@ export function restorePower({ world, powerless, tell }: Site, name: string): vo
 
 /** Whether a node takes no pod, for a reason other than Ichor. */
 export function isWithdrawn({ world, powerless }: Pick<Site, 'world' | 'powerless'>, name: string): boolean {
-  return powerless.has(name) || world.find(name).node.isCordonForeign;
+  return powerless.has(name) || world.find(name).node?.isCordonForeign;
 }
 
 /** Whether a node's own etcd and kubelet work, and an API server could take its uncordon. */

@@ -1,6 +1,6 @@
 // The Kubernetes objects of an application.
 import { WORLD_START } from '../../../../internal/simulator/index.ts';
-import { toMicroTime, toTime } from '../../../../pkg/kube/index.ts';
+import { type NodeObject, toMicroTime, toTime } from '../../../../pkg/kube/index.ts';
 import {
   type App,
   desiredHealthy,
@@ -15,11 +15,14 @@ import {
   type Site,
 } from './model.ts';
 import { SIDECAR_MS } from './programs.ts';
+import { allocatable, memoryOf, priorityOf, quotaUsed } from './room.ts';
 
 export const OPERATOR_GROUP = 'db.example.com';
 
 const HOSTNAME = 'kubernetes.io/hostname';
 const CREATED = toTime(WORLD_START - 2 * 86_400_000);
+
+const PREEMPTED = { type: 'DisruptionTarget', status: 'True', reason: 'PreemptionByScheduler' };
 
 const TOKEN_MOUNT = { name: 'kube-api-access', mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' };
 const TOKEN_VOLUME = {
@@ -45,18 +48,23 @@ const hasClaims = ({ spec }: App): boolean => isStateful(spec) || spec.detachSec
 
 const selectorOf = ({ spec }: App) => ({ matchLabels: { app: spec.name } });
 
+const requesting = (size: number) =>
+  size > 0 && { resources: { requests: { memory: Number.isInteger(size) ? `${size}Gi` : `${size * 1_024}Mi` } } };
+
 function podSpecOf(app: App) {
-  const { name, containers, onControlPlanes, placement, past, initSeconds } = app.spec;
+  const { name, containers, onControlPlanes, placement, past, initSeconds, priority } = app.spec;
+  const share = requesting(memoryOf(app.spec) / containers.length);
   const apart = [{ labelSelector: selectorOf(app), topologyKey: HOSTNAME }];
   return {
     serviceAccountName: name,
+    ...(priority && { priorityClassName: `priority-${priority}` }),
     restartPolicy: 'Always',
     terminationGracePeriodSeconds: graceOf(app),
-    ...(initSeconds && { initContainers: [{ name: 'init', image: `example.com/${name}-init:1` }] }),
+    ...(initSeconds && { initContainers: [{ name: 'init', image: `example.com/${name}-init:1`, ...share }] }),
     containers: containers.map((_, index) => ({
       name: `c${index}`,
       image: `example.com/${name}-${index}:1`,
-      ...(placement === 'large' && { resources: { requests: { memory: '16Gi' } } }),
+      ...share,
       ...(past !== 'crash-loop' && { readinessProbe: { httpGet: { port: 8_080 + index } } }),
     })),
     ...(onControlPlanes && { nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } }),
@@ -98,6 +106,8 @@ export function podObject(pod: Pod) {
     }),
     spec: {
       ...spec,
+      priority: priorityOf(app),
+      preemptionPolicy: 'PreemptLowerPriority',
       ...(pod.node !== undefined && { nodeName: pod.node }),
       containers: spec.containers.map((each) => ({ ...each, volumeMounts: [TOKEN_MOUNT] })),
       volumes: [TOKEN_VOLUME, ...claims],
@@ -110,8 +120,11 @@ function podStatus(pod: Pod) {
   const { app, node, startedAt, admittedAt = startedAt, isReady, readyChangedAt, restarts, run, end } = pod;
   const lastTransitionTime = toTime(readyChangedAt);
   if (node === undefined) {
-    const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', lastTransitionTime }];
-    return { phase: 'Pending', conditions };
+    const { whyPending: message, nominated } = pod;
+    const conditions = [
+      { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message, lastTransitionTime },
+    ];
+    return { phase: 'Pending', conditions, ...(nominated && { nominatedNodeName: nominated }) };
   }
   const ready = { status: isReady ? 'True' : 'False', lastTransitionTime };
   return {
@@ -122,6 +135,7 @@ function podStatus(pod: Pod) {
       { type: 'Ready', ...ready },
       { type: 'ContainersReady', ...ready },
       { type: 'PodScheduled', status: 'True', lastTransitionTime: toTime(admittedAt ?? pod.createdAt) },
+      ...(pod.isPreempted ? [{ ...PREEMPTED, lastTransitionTime: toTime(pod.deletedAt) }] : []),
     ],
     ...(app.spec.initSeconds && { initContainerStatuses: [initStatus(pod)] }),
     containerStatuses: app.spec.containers.map((_, index) => ({
@@ -187,8 +201,27 @@ export function workloadObject(app: App) {
       selector: selectorOf(app),
       template: templateOf(app, generation - 1),
     },
-    status: { observedGeneration: generation, ...counts },
+    status: { observedGeneration: generation, ...counts, ...(spec.kind === 'Deployment' && replicaFailure(app)) },
   };
+}
+
+/** A Deployment copies this from its ReplicaSet. The other controllers report a refusal only in events. */
+function replicaFailure({ overQuota }: App) {
+  if (overQuota === undefined) return undefined;
+  const failure = { type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: overQuota.message };
+  return { conditions: [{ ...failure, lastTransitionTime: toTime(overQuota.since) }] };
+}
+
+export function quotas(site: Site) {
+  if (site.room.quota === undefined) return [];
+  const [hard, used] = [site.room.quota, quotaUsed(site)].map((size) => ({ 'requests.memory': `${size}Gi` }));
+  return [{ metadata: metadataOf('memory'), spec: { hard }, status: { hard, used } }];
+}
+
+/** One of the simulator's Nodes, with the memory that it has in this world. */
+export function sizedNode(site: Site, node: NodeObject) {
+  const capacity = { ...Object(node.status).capacity, memory: `${allocatable(site, node.metadata.name) * 2 ** 20}Ki` };
+  return { ...node, status: { ...node.status, capacity, allocatable: capacity } };
 }
 
 export function replicaSets(app: App) {
@@ -196,6 +229,7 @@ export function replicaSets(app: App) {
   return (kind === 'Deployment' ? app.revisions : []).map(({ size }, revision) => ({
     metadata: metadataOf(`${name}-r${revision}`, { labels: { app: name }, ...ownedBy(kind, name) }),
     spec: { replicas: size, selector: selectorOf(app), template: templateOf(app, revision) },
+    ...(app.overQuota?.revision === revision && { status: replicaFailure(app) }),
   }));
 }
 

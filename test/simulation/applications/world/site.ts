@@ -1,8 +1,19 @@
 import { isListening, type Mint, type World } from '../../../../internal/simulator/index.ts';
 import { type Audited, createAuditLog } from './audit-log.ts';
+import { autoscale } from './autoscaler.ts';
 import { control, create } from './controllers.ts';
 import { BACK_OFF_MS, RENEWAL_MS, runPod, start } from './kubelet.ts';
-import { type App, type AppSpec, NAMESPACE, nodesFor, PINNED_NODE, type Pod, type Site } from './model.ts';
+import {
+  type App,
+  type AppSpec,
+  NAMESPACE,
+  nodesFor,
+  PINNED_NODE,
+  type Pod,
+  type RoomSpec,
+  type Site,
+} from './model.ts';
+import { NODE_MEMORY, priorityOf } from './room.ts';
 import { attachVolume, detachVolumes } from './volumes.ts';
 
 /** How long the applications run, and fill the audit log, before the rotation. */
@@ -20,7 +31,11 @@ const LEASE_RENEWAL: Audited = {
 };
 
 /** Runs these applications on a cluster, in place of the simulator's web server. */
-export async function createSite(world: World<Mint>, specs: readonly AppSpec[]): Promise<Site> {
+export async function createSite(
+  world: World<Mint>,
+  specs: readonly AppSpec[],
+  { quota, autoscales }: RoomSpec = {},
+): Promise<Site> {
   const { clock, kubernetes } = world;
   const { workloads, rootCas } = kubernetes;
   for (const pod of workloads.pods.filter(({ app }) => app === 'web')) workloads.delete(world, pod, { force: true });
@@ -37,6 +52,12 @@ export async function createSite(world: World<Mint>, specs: readonly AppSpec[]):
   const site: Site = {
     world,
     apps: [],
+    room: {
+      quota,
+      autoscales,
+      nodeMemory: NODE_MEMORY,
+      hasLargeNode: specs.some((each) => each.placement === 'large'),
+    },
     staleUses: new Map(),
     powerless: new Set(),
     log,
@@ -44,7 +65,7 @@ export async function createSite(world: World<Mint>, specs: readonly AppSpec[]):
     renewedAt: clock.now(),
     tell: () => undefined,
   };
-  for (const spec of specs) site.apps.push(createApp(site, spec));
+  for (const spec of specs) addApp(site, spec);
   tick(site, 0);
   await clock.run(clock.sleep(HISTORY_MS));
   return site;
@@ -57,7 +78,8 @@ function tick(site: Site, second: number): void {
   const now = world.clock.now();
   if (second % 2 === 0 && world.kubernetes.leader(world)) {
     site.renewedAt = now;
-    for (const app of apps) control(site, app, now);
+    for (const app of apps.toSorted((a, b) => priorityOf(b) - priorityOf(a))) control(site, app, now);
+    autoscale(site);
   }
   for (const app of apps) {
     for (const pod of app.pods) runPod(site, pod);
@@ -68,7 +90,7 @@ function tick(site: Site, second: number): void {
   world.clock.schedule(1_000, () => tick(site, second + 1));
 }
 
-function createApp(site: Site, spec: AppSpec): App {
+function addApp(site: Site, spec: AppSpec): void {
   const { world } = site;
   const replicas = spec.kind === 'DaemonSet' ? nodesFor(world, spec).length : spec.replicas;
   const app: App = {
@@ -87,11 +109,11 @@ function createApp(site: Site, spec: AppSpec): App {
     breaks: () => false,
     created: 0,
   };
+  site.apps.push(app);
   if (spec.past === 'failed-pod') leaveFailedPod(app, world.clock.now() - DAY_MS);
   if (spec.past !== 'young') startYesterday(site, app);
   if (spec.past === 'held-pods') for (const { node } of [...app.pods]) leaveHeldPod(app, node, world.clock.now());
   if (spec.past === 'sick-replica' || spec.past === 'crash-loop') breakHoursAgo(app, world.clock.now());
-  return app;
 }
 
 function leaveFailedPod(app: App, at: number): void {
@@ -126,6 +148,8 @@ function startYesterday(site: Site, app: App): void {
   const startMs = app.spec.startSeconds * 1_000;
   for (let at = site.world.clock.now() - DAY_MS; app.pods.length < app.replicas; at += startMs) {
     control(site, app, at);
+    if (app.overQuota || app.pods.some(({ node }) => node === undefined))
+      throw new Error(`the cluster has no room to start ${app.spec.name}`);
     for (const pod of app.pods.filter(({ run }) => run === undefined)) {
       Object.assign(pod, { admittedAt: at, initAt: at });
       attachVolume(pod);
