@@ -1,18 +1,14 @@
 // Copies the world's nodes, volumes and workloads to the real cluster.
 import { expect } from 'vitest';
-import type { KubeObject, NodeObject, WorkloadObject } from '../../../pkg/kube/index.ts';
-import { NAMESPACE, PINNED_NODE, type Site } from '../../simulation/applications/world/model.ts';
-import { type Api, BUDGETS, CLAIMS, NODES, VOLUMES } from './apis.ts';
+import type { KubeObject, NodeObject, PodObject, WorkloadObject } from '../../../pkg/kube/index.ts';
+import { NAMESPACE, type Site } from '../../simulation/applications/world/model.ts';
+import { type Api, BUDGETS, CLAIMS, NODES, PODS, VOLUMES } from './apis.ts';
 
 /** Holds a new pod back from the scheduler until the world has placed its twin. */
 export const GATE = { schedulingGates: [{ name: 'test.ichor.dev/twin' }] };
 
 const SIZE = { storage: '1Gi' };
 const CLAIM = { accessModes: ['ReadWriteOnce'], resources: { requests: SIZE }, storageClassName: '' };
-
-/** Only one node has room for the large pods. */
-const roomOf = ({ metadata, status }: NodeObject) =>
-  metadata.name === PINNED_NODE && { allocatable: { ...Object(status).allocatable, memory: '1Ti' } };
 
 /** The prefix of the taints that kube-controller-manager derives from a Node's state. */
 const DERIVED = 'node.kubernetes.io/';
@@ -36,6 +32,9 @@ export async function createObjects(world: Api, real: Api): Promise<void> {
   await expect.poll(unbound).toEqual([]);
   for (const { metadata, spec } of await world.list<WithSpec>(BUDGETS))
     await real.send('POST', BUDGETS, { metadata: { name: metadata.name }, spec });
+  const pods = await world.list<PodObject>(PODS);
+  for (const [name, value] of new Map(pods.map(({ spec }) => [spec.priorityClassName, spec.priority])))
+    if (name) await real.send('POST', '/apis/scheduling.k8s.io/v1/priorityclasses', { metadata: { name }, value });
   for (const plural of ['deployments', 'statefulsets', 'daemonsets']) {
     const path = `/apis/apps/v1/namespaces/${NAMESPACE}/${plural}`;
     for (const { metadata, spec } of await world.list<WorkloadObject>(path)) {
@@ -86,7 +85,7 @@ export const nodeText = (node: NodeObject): string =>
 export async function copyNodes(nodes: readonly NodeObject[], real: Api): Promise<void> {
   for (const node of nodes) {
     const path = `${NODES}/${node.metadata.name}`;
-    await real.send('PATCH', `${path}/status`, { status: { ...node.status, ...roomOf(node) } });
+    await real.send('PATCH', `${path}/status`, { status: node.status });
     await real.send('PATCH', path, { spec: { unschedulable: node.spec.unschedulable ?? null } });
     await expect.poll(async () => taintsOn(Object(await real.send('GET', path)))).toEqual(taintsFor(node));
   }

@@ -11,6 +11,8 @@ function podText(pod: PodObject): string {
   const place = spec.nodeName ?? status?.conditions?.find(({ type }) => type === 'PodScheduled')?.reason;
   return [
     place,
+    spec.nodeName === undefined && status?.nominatedNodeName && `nominated for ${status.nominatedNodeName}`,
+    status?.conditions?.some(({ reason }) => reason === 'PreemptionByScheduler') && 'preempted',
     status?.phase,
     isReady(pod) && 'ready',
     isTerminating(pod) && `terminating within ${metadata.deletionGracePeriodSeconds} s`,

@@ -104,6 +104,21 @@ describeReal(
       for (const code of [400, 403, 429]) expect(story).toContain(`${code} admission webhook`);
     });
 
+    it('agrees on which pod a drained pod preempts, and on which node', async () => {
+      const set = { kind: 'StatefulSet', placement: 'local' } as const;
+      const scenario = reboots('1+2', [
+        { memory: 4, priority: 1_000, startsOn: ['cp1'] },
+        { ...set, memory: 7, priority: 100, startsOn: ['w1'] },
+        { ...set, memory: 3, priority: 100, startsOn: ['w2'] },
+        { ...set, memory: 3, startsOn: ['w2'] },
+      ]);
+      const story = await compare(scenario, { breaks: 0, evicts: 1 });
+
+      expect(story).toContainEqual(expect.stringMatching(/^pod alder-\S+ Unschedulable, nominated for w2/));
+      expect(story.find((line) => line.includes(', preempted'))).toMatch(/^pod hazel-0: w2/);
+      expect(story).toContainEqual(expect.stringMatching(/^pod hazel-0: Unschedulable/));
+    });
+
     it('holds back the later pods of a StatefulSet whose replica is sick', async () => {
       const set = { kind: 'StatefulSet', replicas: 5, past: 'sick-replica', budget: { minAvailable: 3 } } as const;
 
