@@ -4,6 +4,7 @@ import { expectRules } from './expect-rules.ts';
 import { FOUND } from './found.ts';
 import { DRAINS } from './found-drains.ts';
 import { LIMITS } from './limits.ts';
+import { isSafetyRule } from './rules.ts';
 import { run } from './run.ts';
 import { scenarioOf } from './scenario.ts';
 
@@ -12,7 +13,7 @@ it.each(Object.entries({ ...FOUND, ...DRAINS }))('keeps its promises when %s', (
 );
 
 it.each(Object.entries(LIMITS))('still breaks a promise when %s', async (name, { scenario, rules }) => {
-  for (const failure of await expectRules(scenario, rules)) expect(limitOf(LIMITS, failure)).toBe(name);
+  for (const failure of await expectRules(scenario, rules, isSafetyRule)) expect(limitOf(LIMITS, failure)).toBe(name);
 });
 
 it('does the same to the applications whenever it runs a seed', async () => {

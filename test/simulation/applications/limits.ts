@@ -102,9 +102,9 @@ const PINS: Readonly<Record<string, Pin>> = {
   },
   'an old crash loop looks ready in a new pod': {
     scenario: plainScenarioOf(3042),
-    rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
+    rules: ['W3 a healthy workload raises no alarm'],
     when: (failure) =>
-      /come back| is Down/.test(failure.message) &&
+      failure.message.includes(' is Down') &&
       failure.apps.some(
         ({ name, past }) => past === 'crash-loop' && told(failure, ` ${name}-.*before its first crash`),
       ),
@@ -146,31 +146,6 @@ const PINS: Readonly<Record<string, Pin>> = {
     when: ({ apps: [{ name }], story }) =>
       story.some((line) => RegExp(`since before the rotation: .*/${name}\\b`).test(line)),
   },
-  'a standby is younger than its leader after an abort': {
-    scenario: aScenario(
-      '1+1',
-      `${CA} --restart-policy needed`,
-      { replicas: 2, startSeconds: 25, containers: [[WATCH]], readiness: 'leader', strategy: 'Recreate' },
-      { seed: 2002, mishap: { what: 'abort', stage: 'Accepting', seconds: 87 }, onBlock: 'skip' },
-    ),
-    rules: ['W4 a healthy workload blocks nothing'],
-    when: (failure) =>
-      told(failure, 'ichor operation abort') &&
-      failure.apps.some(({ readiness }) => readiness === 'leader') &&
-      failure.message.includes('cannot finish a restart'),
-  },
-  'a replica is still starting from the drain before an abort': {
-    scenario: aScenario(
-      '3+0',
-      REBOOTS,
-      { name: 'cedar', kind: 'StatefulSet', replicas: 3, startSeconds: 180, isParallel: true },
-      { seed: 270010034, mishap: { what: 'abort', stage: 'Accepting', seconds: 20 } },
-    ),
-    rules: ['W4 a healthy workload blocks nothing'],
-    when: (failure) =>
-      failure.message.includes('would take the majority') &&
-      failure.apps.some(({ name }) => wasStoppedBeforeAbort(failure, name)),
-  },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
       '1+1',
@@ -184,21 +159,6 @@ const PINS: Readonly<Record<string, Pin>> = {
       wasStoppedBeforeAbort(failure, failure.apps[0].name) &&
       timesOf(failure, 'mishap: (no-return|crash|replica-fails)')[0] <=
         timesOf(failure, '[$] ichor operation abort')[0],
-  },
-  'a rollout that missed its deadline is moving again': {
-    scenario: aScenario(
-      '1+1',
-      KEY,
-      { replicas: 3, startSeconds: 60 },
-      { mishap: { what: 'no-return', stage: 'Pending', seconds: 0 } },
-    ),
-    rules: ['W4 a healthy workload blocks nothing'],
-    when: (failure) =>
-      failure.apps.some(
-        ({ name }) =>
-          failure.message.includes(`/${name} (its rollout has not finished after 20 minutes`) &&
-          timesOf(failure, `blocked: .*/${name} `)[0] <= timesOf(failure, `the owner fixes ${name}$`)[0],
-      ),
   },
   'a Recreate Deployment recovers after the plan': {
     scenario: aScenario('1+0', '--only kubernetes,service-account --restart-policy needed', {
@@ -251,7 +211,7 @@ const PINS: Readonly<Record<string, Pin>> = {
   },
 };
 
-/** The failures that the search still finds. `docs/development/known-limits.md` describes each. */
+/** The failures of safety rules that the search still finds. `docs/development/known-limits.md` describes each. */
 export const LIMITS = Object.fromEntries(
   Object.entries({ ...PINS, ...SCRIPT_PINS, ...DRAIN_PINS }).map(([name, limit]) => [name, pin(limit)]),
 );

@@ -3,7 +3,7 @@ import type { Finding } from './run.ts';
 import type { Scenario } from './scenario.ts';
 
 export interface Pin {
-  /** A scenario that breaks exactly these rules. */
+  /** A scenario that breaks exactly these safety rules. */
   readonly scenario: Scenario;
   readonly rules: readonly string[];
   /** Whether a failure of one of these rules has this limit's cause. */

@@ -1,11 +1,8 @@
 import { reboots } from './builders.ts';
-import { type Pin, timesOf, told } from './pin.ts';
+import { type Pin, told } from './pin.ts';
 import { scenarioOf } from './scenario.ts';
 
 const ENDS = 'W8 Ichor ends without help if the script does';
-const AS_SHORT = "W8 an outage is about as short as the script's";
-const MOVES = 'W5 a pod that moves is down for about its start';
-const TIED = 'W5 a tied pod is down for about the reboot';
 
 /** The known limits of slow pods and cordons, including those in which Ichor is worse than the script. */
 export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
@@ -19,34 +16,14 @@ export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
   },
   'a tied pod needs over an hour to stop': {
     scenario: reboots('1+1', [{ placement: 'pinned', stop: 4_500, graceSeconds: 7_200 }], { onBlock: 'rerun' }),
-    rules: ['W4 a healthy workload blocks nothing', ENDS],
+    rules: [ENDS],
     when: ({ apps, message }) => /twice.*has not come back/.test(message) && apps.some(({ stop }) => stop > 3_600),
-  },
-  'the only node reboots again before its workloads are ready': {
-    scenario: reboots('1+0', [{ kind: 'StatefulSet', replicas: 3, startSeconds: 25 }], { bootSeconds: 120 }),
-    rules: [AS_SHORT],
-    when: (failure) =>
-      failure.scenario.controlPlanes + failure.scenario.workers === 1 &&
-      !timesOf(failure, ` ${failure.apps[0].name}-\\S+ on cp1 is ready \\(${failure.apps[0].replicas}/`).some(
-        (at) => at < timesOf(failure, ': rebooting ').at(-1),
-      ),
   },
   'a crash loop looks ready in the pod that a reboot gave it': {
     scenario: scenarioOf(5_194),
     rules: ['W3 a healthy workload raises no alarm'],
     when: (failure) =>
       failure.apps[0]?.past === 'crash-loop' && told(failure, ` ${failure.apps[0].name}-\\S+ on \\S+ stops: reboot`),
-  },
-  'a tied pod with a long grace period stops quickly, and leaves before a slower one': {
-    scenario: reboots('3+0', [
-      { placement: 'pinned', stop: 280, graceSeconds: 300 },
-      { placement: 'pinned', stop: 100, graceSeconds: 1_800 },
-    ]),
-    rules: [AS_SHORT],
-    when: ({ apps: [{ placement, graceSeconds }], scenario }) =>
-      placement === 'pinned' &&
-      graceSeconds > 300 &&
-      scenario.apps.some((each) => each.stop > 60 && each.graceSeconds <= 300),
   },
   'the owner has cordoned one of several control planes': {
     scenario: reboots('3+0', [{ replicas: 2 }], { cordoned: 'cp1' }),
@@ -58,7 +35,7 @@ export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
       flags: '--only etcd --drain never',
       cordoned: 'cp1',
     }),
-    rules: [MOVES, TIED, 'W4 a healthy workload blocks nothing', 'W5 a block leaves nothing down for a cordon'],
+    rules: ['W5 a block leaves nothing down for a cordon'],
     when: (failure) =>
       failure.scenario.flags.includes('--drain never') &&
       told(failure, 'cannot be scheduled') &&
@@ -69,18 +46,12 @@ export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
       { replicas: 3, placement: 'large', budget: { minAvailable: 1 } },
       { placement: 'pinned' },
     ]),
-    rules: [TIED, 'W4 no drain begins that cannot end', 'W1 the plan names an unavoidable outage'],
+    rules: ['W4 no drain begins that cannot end', 'W1 the plan names an unavoidable outage'],
     when: (failure) =>
       failure.scenario.apps.some(
         ({ name, placement, budget }) =>
           placement === 'large' && budget && told(failure, `held by PodDisruptionBudget ${name}`),
       ),
-  },
-  "a workload's only pod hangs with its name or volume early in a long drain": {
-    scenario: scenarioOf(5_011),
-    rules: [MOVES],
-    when: ({ apps: [{ kind, replicas, stop, detachSeconds }] }) =>
-      replicas === 1 && stop === 'hangs' && (kind === 'StatefulSet' || detachSeconds !== undefined),
   },
   'a replica is down for the drain of a leak response that the owner aborts and starts again': {
     scenario: scenarioOf(5_136),

@@ -1,7 +1,9 @@
 import '../../support/setup.ts';
 import { parseArgs } from 'node:util';
 import { limitOf, Tally } from '../tally.ts';
+import { fullScenarioOf } from './full-clusters.ts';
 import { LIMITS } from './limits.ts';
+import { isSafetyRule } from './rules.ts';
 import { type Finding, run } from './run.ts';
 import { type Scenario, scenarioOf } from './scenario.ts';
 import { shrink } from './shrink.ts';
@@ -31,9 +33,12 @@ const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 const seeds = values.seed.split(',').map(Number);
 const mostRuns = values.applications ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
 const endsAt = performance.now() + Number(values.seconds ?? (mostRuns === Infinity ? 30 : Infinity)) * 1_000;
-// A replay fails even on a known limit.
+const draw = (seed: number): Scenario => (seed % 5 === 0 ? fullScenarioOf(seed) : scenarioOf(seed));
+const replayOf = (scenario: Scenario): string => `npm run search -- --applications '${JSON.stringify(scenario)}'`;
+// A replay fails on every rule, and even on a known limit.
+const isFatal = ({ rule }: Finding): boolean => values.applications !== undefined || isSafetyRule(rule);
 const tally = new Tally<Finding>(values.applications ? {} : LIMITS);
-/** For each rule, the seeds that broke it, and those of them where no known limit explains that. */
+/** For each rule, the seeds that broke it, and those of them that failed for it. */
 const broken = new Map<string, { readonly all: Set<number>; readonly unknown: Set<number> }>();
 const counts = { rebooted: 0, scripted: 0, compared: 0 };
 let runs = 0;
@@ -41,11 +46,14 @@ let runs = 0;
 while (runs < mostRuns && tally.failed < Number(values.stop) && performance.now() < endsAt) {
   const scenario: Scenario = values.applications
     ? JSON.parse(values.applications)
-    : scenarioOf(seeds[runs] ?? seeds[0] + runs);
+    : draw(seeds[runs] ?? seeds[0] + runs);
   const { failures, story, didScriptEnd } = await run(scenario);
   runs += 1;
   if (values.verbose || mostRuns === 1) say([`--- ${JSON.stringify(scenario)}`, ...story].join('\n'));
-  const unknown = tally.add(scenario.seed, failures);
+  const unknown = tally.add(scenario.seed, failures.filter(isFatal));
+  const notes = failures.filter((each) => !isFatal(each));
+  for (const { rule, message } of notes) say(`note, seed ${scenario.seed}: ${rule}: ${message}`);
+  if (notes.length > 0) say(replayOf(scenario));
   counts.rebooted += Number(story.some((line) => line.includes(': rebooting ')));
   counts.scripted += Number(didScriptEnd !== undefined);
   counts.compared += Number(didScriptEnd === true);
@@ -58,11 +66,11 @@ while (runs < mostRuns && tally.failed < Number(values.stop) && performance.now(
   for (const { rule, message } of unknown) say(`seed ${scenario.seed}: ${rule}: ${message}`);
   const isAlike = (each: Finding): boolean => each.rule === unknown[0].rule && limitOf(LIMITS, each) === undefined;
   const small = values.shrink === 'yes' && mostRuns > 1 ? await shrink(scenario, isAlike) : scenario;
-  say(`npm run search -- --applications '${JSON.stringify(small)}'`);
+  say(replayOf(small));
 }
 for (const line of tally.lines()) say(line);
 for (const [rule, { all, unknown }] of [...broken].sort(([a], [b]) => a.localeCompare(b)))
-  say(`${all.size} × ${rule}, ${unknown.size} unknown${unknown.size > 0 ? ` (seed ${[...unknown].join(', ')})` : ''}`);
+  say(`${all.size} × ${rule}, ${unknown.size} failed${unknown.size > 0 ? ` (seed ${[...unknown].join(', ')})` : ''}`);
 say(`${counts.rebooted} runs rebooted a node. The script ran for ${counts.scripted}, and ended in ${counts.compared}`);
 say(`${runs} runs, ${tally.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`);
 process.exitCode = tally.failed === 0 ? 0 : 1;
