@@ -17,7 +17,7 @@ it.each([
 
 it.each([
   ['refused', 0, 'success', 'The Talos CA was replaced, and every old value is refused.'],
-  ['refused', 2, 'warning', 'The Talos CA was replaced, but 2 items are not verified.'],
+  ['refused', 2, 'warning', 'The Talos CA was replaced, but see 2 notes under "Not verified".'],
   ['not verified', 0, 'warning', 'The Talos CA was replaced, but not every old value could be tested everywhere.'],
   ['accepted', 1, 'danger', 'The Talos CA was replaced, but a node still accepts an old value.'],
   ['not rotated', 0, 'success', 'No secret was replaced.'],

@@ -43,7 +43,10 @@ export function verdictOf(
   if (has('not verified'))
     return { tone: 'warning', text: `${headline}, but not every old value could be tested everywhere.` };
   if (gaps > 0)
-    return { tone: 'warning', text: `${headline}, but ${gaps} ${gaps === 1 ? 'item is' : 'items are'} not verified.` };
+    return {
+      tone: 'warning',
+      text: `${headline}, but see ${gaps} ${gaps === 1 ? 'note' : 'notes'} under "Not verified".`,
+    };
   if (has('indirect')) return { tone: 'success', text: `${headline}, and every old value is refused or out of use.` };
   return { tone: 'success', text: has('refused') ? `${headline}, and every old value is refused.` : `${headline}.` };
 }
