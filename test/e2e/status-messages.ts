@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 
-/** The status keeps only its last 50 changes, so it is read while the operation runs. */
+/** The status keeps only 50 changes, so it is read while the operation runs. */
 const EVERY_MS = 10_000;
 
 export interface StatusMessages extends Disposable {

@@ -13,6 +13,7 @@ import { settingsOf } from '../../internal/operations/request.ts';
 import { createLocalAccess } from '../../internal/server/access/local.ts';
 import { startServer } from '../../internal/server/server.ts';
 import { type EmbeddedStore, openEmbeddedStore } from '../../internal/store/index.ts';
+import { readLeaks } from '../../internal/store/leaked-secrets.ts';
 import { createSilentLogger } from '../../internal/telemetry/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { AbortedSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
@@ -301,9 +302,11 @@ describeReal("the server's API for operations", { loopback: true }, () => {
     await expect.poll(() => store.lockOwner(), PATIENT).toBeUndefined();
     expect(await store.listOperations()).toEqual([]);
     expect(await readFile(join(store.directory, 'secrets.yaml'), 'utf8')).toBe(secrets);
+    // A refused request of another test declares a leak, which an abort does not end.
+    const leaked = (await readLeaks(store)).map((each) => each.target);
     const gone = await api.getOperation(target).catch(ConnectError.from);
     expect(gone.code).toBe(Code.NotFound);
-    expect(gone.findDetails(AbortedSchema)).toMatchObject([{ discarded: ['talos'], replaced: [], leaked: [] }]);
+    expect(gone.findDetails(AbortedSchema)).toMatchObject([{ discarded: ['talos'], replaced: [], leaked }]);
     const unknown = await api.getOperation({ cluster, name: 'other' }).catch(ConnectError.from);
     expect([unknown.code, unknown.details]).toEqual([Code.NotFound, []]);
   });
