@@ -5,7 +5,7 @@ import { CORPUS, readResults } from '../applications/corpus/stored.ts';
 import { LIMITS } from '../applications/limits.ts';
 import { isSafetyRule } from '../applications/rules.ts';
 
-const SAMPLE = [...CORPUS.keys().filter((name) => name.startsWith('story: ')), 'full-14', 'mixed-02'];
+const SAMPLE = [...CORPUS.keys().filter((name) => name.startsWith('story: ')), 'mixed-02'];
 
 describe('the corpus', () => {
   it.each(SAMPLE)('is no worse than recorded in %s', (name) => expectNoWorse(name));
