@@ -4,12 +4,7 @@ import { addressOf, call, connect, type EtcdEndpoint } from './connect.ts';
 import { type EtcdEntry, EtcdError } from './entry.ts';
 
 /** How to reach one member. */
-export interface EtcdOptions extends EtcdEndpoint {
-  /**
-   * The configured proxy. This client cannot use a proxy and must not bypass one, so it reports etcd as unavailable.
-   */
-  readonly proxy?: string | undefined;
-}
+export type EtcdOptions = EtcdEndpoint;
 
 /** The changes that the Talos API cannot make to etcd. Each method throws the EtcdError `unavailable`. */
 export interface EtcdClient extends Disposable {
@@ -35,12 +30,11 @@ const COMPARE_MOD_REVISION = 2;
  */
 export async function connectEtcd(options: EtcdOptions): Promise<EtcdClient> {
   const address = addressOf(options);
-  if (options.proxy !== undefined) throw new EtcdError('unavailable', `etcd at ${address} is behind a proxy`);
-  const client = await connect(options);
   const attempt = <T>(doing: string, work: Promise<T>): Promise<T> =>
     work.catch((cause: Error) => {
       throw new EtcdError('unavailable', `cannot ${doing} etcd at ${address}: ${cause.message}`, { cause });
     });
+  const client = await attempt('reach', connect(options));
   try {
     await attempt('reach', get(client, '/', FIRST_DEADLINE_MS));
   } catch (error) {

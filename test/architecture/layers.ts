@@ -19,7 +19,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   proto: ['proto'],
   'pkg/clock': ['pkg/clock'],
   'pkg/errors': ['pkg/errors'],
-  'pkg/etcd': ['pkg/etcd', 'pkg/pki', 'proto', '@grpc/grpc-js', '@bufbuild/protobuf', '@noble/ciphers'],
+  'pkg/etcd': ['pkg/etcd', 'pkg/net', 'pkg/pki', 'proto', '@grpc/grpc-js', '@bufbuild/protobuf', '@noble/ciphers'],
   'pkg/files': ['pkg/files'],
   'pkg/yaml': ['pkg/yaml', 'yaml'],
   'pkg/pki': ['pkg/pki', 'node-forge', '@peculiar/x509', 'reflect-metadata'],
