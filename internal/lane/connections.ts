@@ -1,7 +1,14 @@
 import type { Clock } from '../../pkg/clock/index.ts';
 import { createKubeClient, fromKubeconfig, isKubeError, type KubeClient } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
-import { createTalosMachine, type Identity, isTalosError, type TalosMachine } from '../../pkg/talos/index.ts';
+import { type Address, splitAddress } from '../../pkg/net/index.ts';
+import {
+  APID_PORT,
+  createTalosMachine,
+  type Identity,
+  isTalosError,
+  type TalosMachine,
+} from '../../pkg/talos/index.ts';
 
 /** A node's name and address. */
 export interface Place {
@@ -14,6 +21,7 @@ export interface Place {
  * kubeconfig comes from its own node. If credentials are rejected, they are reloaded and the call is retried once.
  */
 export interface Connections extends Disposable {
+  readonly proxyFor: ProxyFor;
   talos<T>(machine: Place, work: (client: TalosMachine) => Promise<T>): Promise<T>;
   kube<T>(machine: Place, work: (client: KubeClient) => Promise<T>): Promise<T>;
 }
@@ -21,15 +29,19 @@ export interface Connections extends Disposable {
 /** Reads the cluster's current talosconfig context, which changes at every hand-off. */
 export type ReadContext = () => Promise<Identity & { readonly endpoints: readonly string[] }>;
 
+/** The URL of the proxy for a kube-apiserver (`kubernetes`), or for any other port of a node (`talos`). */
+export type ProxyFor = (api: 'talos' | 'kubernetes', target: Address) => string | undefined;
+
 /** Creates the connections lazily, on first use. */
-export function createConnections(readContext: ReadContext, clock: Clock): Connections {
+export function createConnections(readContext: ReadContext, clock: Clock, proxyFor: ProxyFor): Connections {
   const machines = new Map<string, TalosMachine>();
   const servers = new Map<string, KubeClient>();
 
   async function talosOf({ name, address }: Place): Promise<TalosMachine> {
     const known = machines.get(address);
     if (known !== undefined) return known;
-    const client = createTalosMachine({ name, address, ...(await identityOf(readContext)) });
+    const proxy = proxyFor('talos', splitAddress(address, APID_PORT));
+    const client = createTalosMachine({ name, address, proxy, ...(await identityOf(readContext)) });
     machines.set(address, client);
     return client;
   }
@@ -58,12 +70,14 @@ export function createConnections(readContext: ReadContext, clock: Clock): Conne
       server: `https://${host}:${port}`,
       where: `the kubeconfig of ${machine.name}`,
     });
-    const client = createKubeClient({ ...options, clock });
+    const proxy = proxyFor('kubernetes', { host: machine.address, port });
+    const client = createKubeClient({ ...options, proxy, clock });
     servers.set(machine.address, client);
     return client;
   }
 
   return {
+    proxyFor,
     talos,
     async kube(machine, work) {
       const client = await kubeOf(machine);

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { makeFolder } from '../../pkg/files/index.ts';
-import { createConnections, type ReadContext } from './connections.ts';
+import { createConnections, type ProxyFor, type ReadContext } from './connections.ts';
 import { createIchor } from './ichor.ts';
 import type { LaneCluster, LaneContext, LaneReport, Power, Step } from './model.ts';
 import type { LaneOptions } from './options.ts';
@@ -24,6 +24,7 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
   /** The arguments that make `ichor` work on this cluster. */
   readonly selection: readonly string[];
   readonly readContext: ReadContext;
+  readonly readProxies: () => Promise<ProxyFor>;
 }
 
 /** The options for one run of the lane, which is the series of test rotations behind `ichor cluster verify`. */
@@ -48,7 +49,7 @@ export async function laneOn(
   const { reports, ask, say, clock, command, killController, cluster, interrupted } = run;
   const secrets = [await bundle()];
   await makeFolder(reports);
-  using connections = createConnections(readContext, clock);
+  using connections = createConnections(readContext, clock, await target.readProxies());
   const machines = await listMachines((await readContext()).endpoints, connections);
   const kill = killController === undefined ? undefined : () => shell(killController, 'controller');
   const context: LaneContext = {

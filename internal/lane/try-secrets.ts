@@ -1,9 +1,11 @@
 import { request } from 'node:https';
+import { connect } from 'node:tls';
 import type { Target } from '../../api/v1alpha1/index.ts';
 import { joinSecretsOf } from '../../pkg/bundle/index.ts';
 import { findRemnants, REGISTRY } from '../../pkg/etcd/index.ts';
 import { acceptsToken, requestToken } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
+import { type Destination, dial } from '../../pkg/net/index.ts';
 import {
   type CertificateAndKey,
   claimsOf,
@@ -16,8 +18,8 @@ import {
   talosAdminProfile,
   toPkcs8,
 } from '../../pkg/pki/index.ts';
-import { DISCOVERY_CONFIG, probeTls, probeTrustd } from '../../pkg/talos/index.ts';
-import type { Connections } from './connections.ts';
+import { DISCOVERY_CONFIG, probeTls, probeTrustd, TRUSTD_PORT } from '../../pkg/talos/index.ts';
+import type { Connections, ProxyFor } from './connections.ts';
 import type { Bundles, Machine, SecretTrial } from './readings.ts';
 
 type Outcome = SecretTrial['outcome'];
@@ -32,12 +34,22 @@ export async function trySecrets(
   now: number,
 ): Promise<SecretTrial[]> {
   const { name, address: host } = machine;
+  const at = (api: Parameters<ProxyFor>[0], port: number): Destination => ({
+    host,
+    port,
+    proxy: connections.proxyFor(api, { host, port }),
+  });
   const trials: SecretTrial[] = [];
   async function attempt(target: Target, what: string, ask: () => Promise<Outcome>): Promise<void> {
     trials.push({ target, where: `${what} on ${name}`, outcome: await ask().catch(() => 'unknown' as const) });
   }
   async function tls(port: number, ca: CertificateAndKey, credentials: CertificateAndKey): Promise<Outcome> {
-    const { verdict } = await probeTls({ host, port, trust: [ca.certificate], credentials, timeoutMs: TIMEOUT_MS });
+    const { verdict } = await probeTls({
+      ...at('talos', port),
+      trust: [ca.certificate],
+      credentials,
+      timeoutMs: TIMEOUT_MS,
+    });
     if (verdict === 'accepted') return 'works';
     return verdict === 'untrusted-client' || verdict === 'closed' ? 'refused' : 'unknown';
   }
@@ -52,7 +64,10 @@ export async function trySecrets(
   if (machine.role === 'worker') return trials;
 
   const { config } = await connections.talos(machine, (client) => client.configuration('active'));
-  const server = { host, port: readApiServerPort(config.expose(), name), ca: current.kubernetes.certificate.pem };
+  const server = {
+    ...at('kubernetes', readApiServerPort(config.expose(), name)),
+    ca: current.kubernetes.certificate.pem,
+  };
   const atApiServer = (target: Target, caller: () => Promise<Caller>): Promise<void> =>
     attempt(target, 'kube-apiserver', async () => reviewSelf(server, await caller()));
   await atApiServer('kubernetes', async () => ({
@@ -75,7 +90,11 @@ export async function trySecrets(
     tls(2379, current.etcd, await issueLeaf(tried.etcd, etcdClientProfile({ now }))),
   );
   await attempt('talos-token', 'trustd', async () => {
-    const { outcome } = await probeTrustd({ host, trust: [current.talos.certificate], token: tried.trustdToken });
+    const { outcome } = await probeTrustd({
+      ...at('talos', TRUSTD_PORT),
+      trust: [current.talos.certificate],
+      token: tried.trustdToken,
+    });
     if (outcome === 'accepted') return 'works';
     return outcome === 'refused' ? outcome : 'unknown';
   });
@@ -99,15 +118,19 @@ interface Caller {
 }
 
 /** Sends a SelfSubjectReview, which succeeds for any authenticated caller and fails for an anonymous one. */
-function reviewSelf(server: { host: string; port: number; ca: string }, { client, headers }: Caller): Promise<Outcome> {
+async function reviewSelf(server: Destination & { ca: string }, { client, headers }: Caller): Promise<Outcome> {
+  const { host, port, ca } = server;
+  const identity = client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() };
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const socket = await dial(server, signal);
   const options = {
-    ...server,
-    ...(client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() }),
+    host,
+    port,
     method: 'POST',
     path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
     headers: { ...headers, 'content-type': 'application/json' },
-    agent: false,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    createConnection: () => connect({ socket, host, ca, ...identity }),
+    signal,
   };
   return new Promise((resolve, reject) => {
     request(options, (reply) => {

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import { type Address, splitAddress } from './address.ts';
+import { type Address, joinAddress, splitAddress } from './address.ts';
 
 /** A proxy that is misconfigured or refused a tunnel. The message never contains its password. */
 export class ProxyError extends Error {
@@ -31,6 +31,10 @@ export function parseProxy(text: string | undefined): ProxyServer | undefined {
   if (url === null || url.host === '' || port === undefined) {
     throw new ProxyError('invalid proxy URL: expected http://, https:// or socks5:// followed by host:port');
   }
+  // Otherwise part of the password would be taken for the proxy's address, which errors show.
+  if (`${url.pathname}${url.search}${url.hash}`.includes('@')) {
+    throw new ProxyError('invalid proxy URL: write /, ? and # in the user name or password as %2F, %3F and %23');
+  }
   const login = url.username === '' ? undefined : { user: decode(url.username), password: decode(url.password) };
   return { ...splitAddress(url.host, port), protocol: url.protocol, login };
 }
@@ -41,6 +45,16 @@ function decode(text: string): string {
   } catch {
     throw new ProxyError('invalid proxy URL: write a percent sign in the user name or password as %25');
   }
+}
+
+/**
+ * The proxy URL without its user name and password.
+ *
+ * @throws {ProxyError}
+ */
+export function withoutLogin(text: string | undefined): string | undefined {
+  const proxy = parseProxy(text);
+  return proxy && `${proxy.protocol}//${joinAddress(proxy)}`;
 }
 
 const LOOPBACK = ['localhost', '127.0.0.0/8', '::1'];

@@ -17,3 +17,8 @@ export function proxyOfContext({ rest }: Pick<TalosContext, 'rest'>): string | u
   const proxy = rest['proxy-url'];
   return typeof proxy === 'string' && proxy !== '' ? proxy : undefined;
 }
+
+/** The field that gives a talosconfig context this proxy, if there is one. */
+export function proxyField(proxy: string | undefined): TalosContext['rest'] {
+  return proxy === undefined ? {} : { 'proxy-url': proxy };
+}

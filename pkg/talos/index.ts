@@ -4,7 +4,7 @@ export { readApidProcess } from './apid.ts';
 export { gunzipped, type NodeFile, type TalosLogs } from './calls/logs.ts';
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
 export { CONTROLLER_LOG, recentControllerError } from './controller-log.ts';
-export { APID_PORT, addressOfEndpoint, proxyOfContext } from './endpoint.ts';
+export { APID_PORT, addressOfEndpoint, proxyField, proxyOfContext } from './endpoint.ts';
 export { type CallOutcome, isTalosError, isValidityError, TalosError, type TalosErrorKind } from './errors.ts';
 export { type CertificatesOfKey, publicKeyFingerprint } from './fields.ts';
 export type {

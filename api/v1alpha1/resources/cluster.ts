@@ -35,6 +35,14 @@ export const TalosClusterSpec = z.object({
     .regex(/^https:\/\/[-A-Za-z0-9.:[\]]+\/?$/)
     .optional()
     .describe("Kubernetes API URL to use instead of the cluster endpoint. It is verified with the cluster's CA."),
+  proxyUrl: z
+    .string()
+    .max(300)
+    .regex(/^(https?|socks5h?):\/\/([A-Za-z0-9][-A-Za-z0-9._]*|\[[0-9A-Fa-f:.]+\])(:[1-9][0-9]{0,4})?\/?$/)
+    .optional()
+    .describe(
+      'HTTP, HTTPS or SOCKS5 proxy for every connection to this cluster, such as `socks5://bastion:1080`. It cannot hold a user name or password.',
+    ),
   bundleSecretRef: z
     .object({ name: SecretName })
     .describe('A Secret in the same namespace with the key `secrets.yaml`. Ichor updates it and never deletes it.'),

@@ -90,6 +90,11 @@ spec:
                   type: string
                   maxLength: 300
                   pattern: ^https:\/\/[-A-Za-z0-9.:[\]]+\/?$
+                proxyUrl:
+                  description: HTTP, HTTPS or SOCKS5 proxy for every connection to this cluster, such as `socks5://bastion:1080`. It cannot hold a user name or password.
+                  type: string
+                  maxLength: 300
+                  pattern: ^(https?|socks5h?):\/\/([A-Za-z0-9][-A-Za-z0-9._]*|\[[0-9A-Fa-f:.]+\])(:[1-9][0-9]{0,4})?\/?$
                 bundleSecretRef:
                   description: A Secret in the same namespace with the key `secrets.yaml`. Ichor updates it and never deletes it.
                   type: object

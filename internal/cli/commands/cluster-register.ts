@@ -30,6 +30,10 @@ Running it again updates the endpoints. It never overwrites a Secret that has di
       summary: "comma-separated control plane addresses for the controller (default: the talosconfig's)",
       isList: true,
     },
+    {
+      flags: '--proxy-url <url>',
+      summary: 'proxy through which the controller reaches the cluster, without a password',
+    },
     { flags: '--offline', summary: 'do not compare the bundle with a control plane' },
     ...KUBERNETES_OPTIONS,
     { flags: '-y, --yes', summary: 'skip the confirmation prompt' },

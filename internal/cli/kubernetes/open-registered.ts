@@ -17,6 +17,7 @@ import { loadKubeconfig } from '../../store/kubernetes/kubeconfig.ts';
 import { accessOf } from '../access.ts';
 import { CliError, explainError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
+import { ownProxies } from './own-proxies.ts';
 import { credentialsHome, exportCommand, findHandOffKubeconfig, isLockedOut } from './restore-access.ts';
 import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
 import { selfHostedAccess, withHandoffFallback } from './self-hosted.ts';
@@ -134,7 +135,15 @@ function registered(
   return {
     kind: 'controller',
     // `--k8s-endpoint` and `--node-address` apply to this command's own connections, not to the controller's.
-    store: { ...store, access: async () => ({ ...(await store.access()), ...(await ownRoute()), ...access }) },
+    store: {
+      ...store,
+      access: async () => ({
+        ...(await store.access()),
+        ...(await ownProxies(invocation, store, directory)),
+        ...(await ownRoute()),
+        ...access,
+      }),
+    },
     client,
     resource,
     context,

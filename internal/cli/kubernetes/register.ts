@@ -1,5 +1,6 @@
+import { TalosClusterSpec } from '../../../api/v1alpha1/resources/index.ts';
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
-import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
+import { parseTalosconfig, proxyOfContext, selectContext } from '../../../pkg/talos/index.ts';
 import { noteExpiry } from '../../operations/handoff/note-expiry.ts';
 import { type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
 import { checkIdle, registerWithController } from '../../operations/register.ts';
@@ -7,6 +8,7 @@ import { writeRegistration } from '../../operations/registration.ts';
 import { findBundle } from '../../store/index.ts';
 import { connectManagement, listClusters, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { defaultKubeconfigsOf } from '../access.ts';
+import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import { confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -28,6 +30,7 @@ const FILE_OPTIONS = ['talosconfig', 'talosContext', 'secrets'];
 /** `ichor cluster register` */
 export async function register(invocation: Invocation): Promise<ExitName> {
   const { argument, options, output } = invocation;
+  const proxyUrl = proxyUrlOf(invocation);
   // The lock keeps a rotation from starting in the directory while its keys are copied.
   await using directory = usesDirectory(invocation)
     ? await openCluster(invocation, { bundle: true, purpose: 'registering with the controller' })
@@ -58,6 +61,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     namespace,
     name,
     endpoints,
+    proxyUrl,
     document,
     encryptionPatch,
     from: directory?.store,
@@ -65,6 +69,10 @@ export async function register(invocation: Invocation): Promise<ExitName> {
   if (directory) await writeRegistration(directory.directory, { context, namespace, name, uid: resource.metadata.uid });
   const store = openKubernetesStore({ client }, resource.metadata);
   for (const warning of await noteExpiry(store, { talosconfig, kubeconfig: undefined })) output.say(warning);
+  if (resource.spec.proxyUrl === undefined && (proxyOfContext(contextIn(talosconfig)) ?? 'direct') !== 'direct')
+    output.say(
+      "note: the controller does not use your talosconfig's proxy. If it needs one, register again with --proxy-url",
+    );
   await output.result(
     resource,
     [
@@ -75,6 +83,19 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/** Reads `--proxy-url`. Errors: `usage`, without the value, which may hold a password. */
+function proxyUrlOf({ options }: Invocation): string | undefined {
+  const url = text(options, 'proxyUrl');
+  if (url === undefined || (TalosClusterSpec.shape.proxyUrl.safeParse(url).success && URL.canParse(url))) return url;
+  if (!url.includes('@'))
+    throw new CliError('usage', '--proxy-url: expected http://, https:// or socks5:// followed by HOST[:PORT]');
+  throw new CliError(
+    'usage',
+    '--proxy-url: a TalosCluster cannot hold a user name or password',
+    "For a proxy that needs them, set HTTPS_PROXY in the controller's environment from a Secret.",
+  );
 }
 
 function usesDirectory(invocation: Invocation): boolean {

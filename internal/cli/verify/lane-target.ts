@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
+import { proxyFromEnvironment } from '../../../pkg/net/index.ts';
 import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
 import { readAudit } from '../../lane/audit.ts';
 import { endpointsInTalosconfig } from '../../lane/endpoints.ts';
@@ -23,9 +24,13 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
     const talosconfig = await (kind === 'directory' ? store.readTalosconfig() : readFile(path, 'utf8'));
     return selectContext(parseTalosconfig(talosconfig, path), path, undefined);
   }
-  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'bundle'> = {
+  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'readProxies' | 'bundle'> = {
     kind,
     readContext,
+    async readProxies() {
+      const access = await store.access();
+      return (api, address) => access[`${api}Proxy`] ?? proxyFromEnvironment(address, invocation.environment.env);
+    },
     bundle: async () => (await store.readBundle()).bundle,
   };
   if (target.kind === 'controller') return { ...common, ...throughController(invocation, target) };

@@ -29,16 +29,17 @@ export async function prepareProofs(
   nodes: readonly MachineStatus[],
   old: SecretsBundle,
   targets: readonly Target[],
+  proxy?: string,
 ): Promise<(bundle: SecretsBundle) => Promise<Proof[]>> {
   const machines = nodes.map(
     ({ name, address, role, talosVersion }): Machine => ({ name, address, role, talos: talosVersion, kubelet: '' }),
   );
   const planes = machines.filter(({ role }) => role === 'controlplane');
   let current = old;
-  await connected(old, (connections) => storeWitness(connections, planes.slice(0, 1)));
+  await connected(old, proxy, (connections) => storeWitness(connections, planes.slice(0, 1)));
   const readings: Pick<Readings, 'trySecrets'> = {
     trySecrets: (machine, bundles) =>
-      connected(current, (connections) => trySecrets(machine, bundles, connections, clock.now())),
+      connected(current, proxy, (connections) => trySecrets(machine, bundles, connections, clock.now())),
   };
   const check = await watchOldSecrets({ machines, readings, bundle: async () => current }, targets);
 
@@ -46,7 +47,7 @@ export async function prepareProofs(
     current = bundle;
     const checks = createChecks();
     await check(checks);
-    const unreadable = await connected(bundle, (connections) => whereUnreadable(connections, planes));
+    const unreadable = await connected(bundle, proxy, (connections) => whereUnreadable(connections, planes));
     return targets.map((target) => {
       const isOwn = (what: string): boolean => what.startsWith(`${target}:`);
       const { ok = false, found = 'not checked' } = checks.list.find(({ what }) => isOwn(what)) ?? {};
@@ -66,11 +67,16 @@ export async function prepareProofs(
 const clock = createSystemClock();
 
 /** Runs work over new connections, with an admin certificate from the bundle. */
-async function connected<T>({ talos }: SecretsBundle, work: (connections: Connections) => Promise<T>): Promise<T> {
+async function connected<T>(
+  { talos }: SecretsBundle,
+  proxy: string | undefined,
+  work: (connections: Connections) => Promise<T>,
+): Promise<T> {
   const credentials = await issueLeaf(talos, talosAdminProfile({ now: clock.now() }));
   using connections = createConnections(
     async () => ({ trust: [talos.certificate], credentials, endpoints: [] }),
     clock,
+    () => proxy,
   );
   return await work(connections);
 }

@@ -6,8 +6,9 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
+import { withoutLogin } from '../../../pkg/net/index.ts';
 import type { EngineStore } from '../../engine/index.ts';
-import { type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
+import { type ClusterAccess, type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { waitNotice } from '../wait-notice.ts';
@@ -70,8 +71,8 @@ export async function issueCredentials(
   const known = await knownCas(store);
   const talosconfig = { text: held.talosconfig, path: files.path('talosconfig'), knownCas: known };
   const kubeconfig = { text: held.kubeconfig, path: files.path('kubeconfig'), knownCas: known };
-  // Leave this host's proxy and server settings out of downloaded credentials: a proxy URL may hold a password.
-  const route = (files === NO_FILES ? undefined : await store.access?.()) ?? {};
+  const access = (await store.access?.()) ?? {};
+  const route = files === NO_FILES ? forDownload(access) : access;
   const context = adminContextOf(talosconfig) ?? (await newContext(options, planes, route));
   const credentials = await makeCredentials({
     state: await store.readState(),
@@ -101,6 +102,11 @@ export async function issueCredentials(
   };
   for (const warning of await noteExpiry(store, texts)) options.say(warning);
   return { texts, tried };
+}
+
+/** Downloaded credentials get the cluster's proxies, but neither their passwords nor this host's server address. */
+function forDownload({ talosProxy, kubernetesProxy }: ClusterAccess): ClusterAccess {
+  return { talosProxy: withoutLogin(talosProxy), kubernetesProxy: withoutLogin(kubernetesProxy) };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { addressOfEndpoint, parseTalosconfig, type TalosContext } from '../../../pkg/talos/index.ts';
+import { addressOfEndpoint, parseTalosconfig, proxyField, type TalosContext } from '../../../pkg/talos/index.ts';
 import type { ListedMachine } from '../../engine/index.ts';
 import { type ClusterAccess, type ClusterStore, StoreError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
@@ -20,7 +20,7 @@ export async function newContext(
     name: await view.clusterName(),
     endpoints: used.every((endpoint) => addresses.includes(addressOfEndpoint(endpoint))) ? addresses : used,
     nodes: stored?.nodes ?? [],
-    rest: talosProxy === undefined ? {} : { 'proxy-url': talosProxy },
+    rest: proxyField(talosProxy),
     trust: [],
     credentials: undefined,
   };

@@ -6,11 +6,10 @@ import type { KubeAccess } from './kubeconfig-text.ts';
  * directory takes precedence from then on, so it must reach the cluster in the same way.
  */
 export function withUserRoute(issued: KubeAccess, { kubeconfigServer, kubernetesProxy }: ClusterAccess): KubeAccess {
-  if (kubeconfigServer === undefined) return issued;
   const fields = {
     ...issued.cluster.fields,
-    server: kubeconfigServer.server,
-    ...(kubeconfigServer.serverName && { 'tls-server-name': kubeconfigServer.serverName }),
+    ...(kubeconfigServer && { server: kubeconfigServer.server }),
+    ...(kubeconfigServer?.serverName && { 'tls-server-name': kubeconfigServer.serverName }),
     ...(kubernetesProxy && { 'proxy-url': kubernetesProxy }),
   };
   return { ...issued, cluster: { ...issued.cluster, fields } };

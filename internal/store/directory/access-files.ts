@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { serverOfKubeconfig } from '../../../pkg/kube/index.ts';
-import { parseTalosconfig, proxyOfContext } from '../../../pkg/talos/index.ts';
-import type { ClusterAccess } from '../access.ts';
+import { addressOfEndpoint, contextTrusting, parseTalosconfig, proxyOfContext } from '../../../pkg/talos/index.ts';
+import { type ClusterAccess, throughProxy } from '../access.ts';
 import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
 import type { StoreFileSystem } from './file-system.ts';
@@ -17,7 +17,31 @@ export async function readAccess(
   kubeconfigs: readonly string[],
 ): Promise<ClusterAccess> {
   const talosProxy = await readTalosProxy(store).catch(() => undefined);
-  return { talosProxy, ...(await readKubernetesAccess(files, kubeconfigs, () => knownCas(store))) };
+  return { ...throughProxy(talosProxy), ...(await readKubernetesAccess(files, kubeconfigs, () => knownCas(store))) };
+}
+
+/**
+ * The route of a user whose cluster is stored elsewhere, if one of their talosconfigs names a proxy for it. The context
+ * must also share an endpoint with the store, because a copy of a cluster has the same CAs at other addresses.
+ */
+export async function readProxiedAccess(
+  store: ClusterStore,
+  files: StoreFileSystem,
+  { talosconfigs, kubeconfigs }: Readonly<Record<'talosconfigs' | 'kubeconfigs', readonly string[]>>,
+): Promise<ClusterAccess> {
+  for (const path of talosconfigs) {
+    const config = await readTextFile(files, path)
+      .then((text) => parseTalosconfig(text ?? '', path))
+      .catch(() => undefined);
+    if (config === undefined || !Object.values(config.contexts).some(proxyOfContext)) continue;
+    const [cas, endpoints] = await Promise.all([knownCas(store), store.endpoints()]);
+    const context = config.contexts[contextTrusting(config, cas) ?? ''];
+    const addresses = endpoints.map(addressOfEndpoint);
+    const proxy =
+      context?.endpoints.some((each) => addresses.includes(addressOfEndpoint(each))) && proxyOfContext(context);
+    if (proxy) return { ...throughProxy(proxy), ...(await readKubernetesAccess(files, kubeconfigs, async () => cas)) };
+  }
+  return {};
 }
 
 /** The API server and its proxy in the first of `kubeconfigs` that trusts one of the CAs with these fingerprints. */

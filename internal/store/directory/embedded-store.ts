@@ -77,6 +77,7 @@ export interface EmbeddedStoreOptions {
 
 /** A cluster directory on this host. */
 export interface EmbeddedStore extends ClusterStore {
+  access(): Promise<ClusterAccess>;
   readonly directory: string;
   readonly kept: KeptKeys;
   /** File modes that were corrected or that the user should correct, one sentence each. */

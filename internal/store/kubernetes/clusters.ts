@@ -45,6 +45,7 @@ export function bundleDigest(bundle: SecretsBundle): string {
 export interface Registration extends ObjectName {
   readonly endpoints: readonly string[];
   readonly kubernetesEndpoint?: string | undefined;
+  readonly proxyUrl?: string | undefined;
   /** The unencrypted `secrets.yaml`. */
   readonly bundle: Uint8Array;
   /** Stores what belongs with the bundle. It runs first, because an operation may start once the bundle exists. */
@@ -52,11 +53,11 @@ export interface Registration extends ObjectName {
 }
 
 /**
- * Creates the Secret `NAME-bundle` and the TalosCluster. Repeating it with the same keys only updates the endpoints.
+ * Creates the Secret `NAME-bundle` and the TalosCluster. Repeating it with the same keys only updates the addresses.
  * Errors: `exists` if the Secret holds other keys, `malformed` for an invalid name or endpoint.
  */
 export async function registerCluster(client: KubeClient, registration: Registration): Promise<TalosCluster> {
-  const { namespace, name, endpoints } = registration;
+  const { namespace, name, endpoints, kubernetesEndpoint, proxyUrl } = registration;
   const where = `TalosCluster ${namespace}/${name}`;
   if (!ShortName.safeParse(name).success) {
     throw new StoreError('malformed', where, 'the name must be at most 63 lower-case letters, digits and dashes');
@@ -72,7 +73,7 @@ export async function registerCluster(client: KubeClient, registration: Registra
   const present = await clusters.get(name);
   const bundleSecretRef = present?.spec.bundleSecretRef ?? { name: `${name}-bundle` };
   await ensureBundleSecret(client, registration, bundleSecretRef.name);
-  const spec = { endpoints, bundleSecretRef, kubernetesEndpoint: registration.kubernetesEndpoint };
+  const spec = { endpoints, bundleSecretRef, kubernetesEndpoint, proxyUrl };
   return present ? clusters.patch(name, { spec }) : clusters.create(name, { spec });
 }
 

@@ -3,7 +3,7 @@ import type { RotationSource } from '../../../api/v1alpha1/index.ts';
 import { TALOS_MACHINE, type TalosCluster, type TalosMachine } from '../../../api/v1alpha1/resources/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
-import type { ClusterAccess } from '../access.ts';
+import { type ClusterAccess, throughProxy } from '../access.ts';
 import { openArchive, revokeArchive } from '../archive.ts';
 import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
 import {
@@ -136,7 +136,8 @@ export function openKubernetesStore(
     async access() {
       const [cluster, machines] = await Promise.all([readCluster(), listMachines()]);
       const overrides = machines.flatMap(({ spec }) => (spec.address ? [[spec.hostname, spec.address] as const] : []));
-      return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint: cluster.spec.kubernetesEndpoint };
+      const { kubernetesEndpoint, proxyUrl } = cluster.spec;
+      return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint, ...throughProxy(proxyUrl) };
     },
     policies: async () => governingPolicies(client, await readCluster()),
     async otherClusters() {
