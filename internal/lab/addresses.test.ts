@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { describe, it } from 'vitest';
 import { describeReal } from '../../test/support/real.ts';
-import { addressesOf, allAddresses, checkFree, reserveAddresses } from './addresses.ts';
+import { addressesOf, canListen, type LabAddresses, reserveAddresses } from './addresses.ts';
+
+function allAddresses({ endpoint, controlPlane, worker }: LabAddresses, counts: Record<string, number>): string[] {
+  const numbers = (length = 0) => Array.from({ length }, (_, index) => index + 1);
+  return [endpoint, ...numbers(counts.controlPlanes).map(controlPlane), ...numbers(counts.workers).map(worker)];
+}
 
 describe('the loopback addresses of a lab', () => {
   it('are different for every node', () => {
@@ -18,44 +24,30 @@ describe('the loopback addresses of a lab', () => {
   });
 });
 
+it('gives a lab unreserved addresses if the host lacks them, as macOS does', async () => {
+  // The host cannot listen in 240.0.0.0/4, which is reserved.
+  const { addresses, server } = await reserveAddresses('240.0');
+
+  assert.deepEqual([addresses.endpoint, server], ['240.0.1.10', undefined]);
+});
+
 describeReal('reserving loopback addresses for a lab', { loopback: true }, () => {
-  it('suggests the command that adds loopback addresses if the host lacks them, as on macOS', async () => {
-    // Use 192.0.0.0/16, which is not a loopback network, so that the host cannot listen on the lab's addresses.
-    const reserving = reserveAddresses({ controlPlanes: 1, workers: 1 }, '192.0');
-
-    await assert.rejects(reserving, {
-      kind: 'addresses',
-      message:
-        "the lab's machines need loopback addresses of their own, and 192.0.1.10 cannot be listened on (EADDRNOTAVAIL)",
-      advice:
-        /for address in 192\.0\.1\.10 192\.0\.1\.11 192\.0\.1\.31; do sudo ifconfig lo0 alias "\$address" up; done/,
-    });
-  });
-
   it('gives different address blocks to two labs on the same host', async () => {
-    const counts = { controlPlanes: 1, workers: 0 };
-    const first = await reserveAddresses(counts);
-    const second = await reserveAddresses(counts);
-    first.server.close();
-    second.server.close();
+    const first = await reserveAddresses();
+    const second = await reserveAddresses();
+    first.server?.close();
+    second.server?.close();
 
     assert.notEqual(first.addresses.endpoint, second.addresses.endpoint);
   });
 });
 
-describeReal('checking that a port is free for a lab node', { loopback: true }, () => {
-  it('names the node whose configured API server port is already in use', async () => {
-    const other = createServer();
-    const port = await new Promise<number>((resolve) => {
-      other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port));
-    });
+it('tells a taken port from a free one, and leaves it free', async () => {
+  const other = createServer().listen(0, '127.0.0.1');
+  await once(other, 'listening');
+  const address = { host: '127.0.0.1', port: (other.address() as { port: number }).port };
 
-    await assert.rejects(checkFree('plane-1', '127.0.0.1', port), {
-      kind: 'addresses',
-      message: `the configuration of plane-1 has kube-apiserver on port ${port}, and 127.0.0.1:${port} cannot be listened on (EADDRINUSE)`,
-    });
-
-    await new Promise((resolve) => other.close(resolve));
-    await checkFree('plane-1', '127.0.0.1', port);
-  });
+  assert.equal(await canListen(address), false);
+  await once(other.close(), 'close');
+  assert.deepEqual([await canListen(address), await canListen(address)], [true, true]);
 });

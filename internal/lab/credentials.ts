@@ -1,5 +1,5 @@
 import { type Certificate, kubernetesAdminProfile, talosAdminProfile, writeCertificates } from '../../pkg/pki/index.ts';
-import { writeTalosconfig } from '../../pkg/talos/index.ts';
+import { proxyField, writeTalosconfig } from '../../pkg/talos/index.ts';
 import type { LabWorld } from './served.ts';
 
 /** The inputs for an admin kubeconfig. */
@@ -7,6 +7,7 @@ export interface KubeconfigParts {
   readonly clusterName: string;
   /** The URL of the Kubernetes API, such as `https://127.77.1.10:6443`. */
   readonly server: string;
+  readonly proxy?: string | undefined;
   readonly trust: readonly Certificate[];
   readonly certificate: Certificate;
   /** The private key, PEM. */
@@ -14,7 +15,7 @@ export interface KubeconfigParts {
 }
 
 /** A kubeconfig as `talosctl kubeconfig` writes it: one cluster, one user, all inline. */
-export function kubeconfigText({ clusterName, server, trust, certificate, key }: KubeconfigParts): string {
+export function kubeconfigText({ clusterName, server, proxy, trust, certificate, key }: KubeconfigParts): string {
   const data = (text: string): string => Buffer.from(text).toString('base64');
   const user = `admin@${clusterName}`;
   return [
@@ -24,6 +25,7 @@ export function kubeconfigText({ clusterName, server, trust, certificate, key }:
     `- name: ${clusterName}`,
     '  cluster:',
     `    server: ${server}`,
+    ...(proxy === undefined ? [] : [`    proxy-url: ${proxy}`]),
     `    certificate-authority-data: ${data(writeCertificates(trust))}`,
     'users:',
     `- name: ${user}`,
@@ -42,17 +44,26 @@ export function kubeconfigText({ clusterName, server, trust, certificate, key }:
 }
 
 /** The administrator's talosconfig of a lab: every control plane as endpoint, the first one as node. */
-export async function adminTalosconfig({ world, certificates }: LabWorld, clusterName: string): Promise<string> {
+export async function adminTalosconfig(
+  { world, certificates, network }: LabWorld,
+  clusterName: string,
+): Promise<string> {
   const { certificate } = world.bundle.talos;
   const endpoints = world.planes().map((machine) => machine.address);
   const credentials = await certificates.issue(certificate.fingerprint, talosAdminProfile({ now: world.clock.now() }));
-  const context = { endpoints, nodes: endpoints.slice(0, 1), trust: [certificate], credentials, rest: {} };
+  const context = {
+    endpoints,
+    nodes: endpoints.slice(0, 1),
+    trust: [certificate],
+    credentials,
+    rest: proxyField(network.proxy),
+  };
   return writeTalosconfig({ context: clusterName, contexts: { [clusterName]: context } });
 }
 
 /** The administrator's kubeconfig of a lab. */
 export async function adminKubeconfig(
-  { world, certificates, endpoint }: LabWorld,
+  { world, certificates, endpoint, network }: LabWorld,
   clusterName: string,
 ): Promise<string> {
   const ca = world.bundle.kubernetes.certificate;
@@ -60,6 +71,7 @@ export async function adminKubeconfig(
   return kubeconfigText({
     clusterName,
     server: `https://${endpoint.address}:${endpoint.port}`,
+    proxy: network.proxy,
     trust: [ca],
     certificate: admin.certificate,
     key: admin.key.expose(),

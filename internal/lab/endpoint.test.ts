@@ -6,6 +6,7 @@ import { describeReal } from '../../test/support/real.ts';
 import { createMint, createWorld, type Mint, type World } from '../simulator/index.ts';
 import { addressesOf } from './addresses.ts';
 import { forward } from './endpoint.ts';
+import { HOST_NETWORK } from './network.ts';
 
 let mint: Mint;
 beforeAll(async () => {
@@ -41,7 +42,11 @@ async function aCluster(): Promise<{ world: World; ask: () => Promise<string> }>
     );
   }
   const server = createServer();
-  const endpoint = forward(server, world);
+  const endpoint = forward(server, {
+    world,
+    network: HOST_NETWORK,
+    endpoint: { address: addresses.endpoint, port: 0 },
+  });
   const port = await listening(server, addresses.endpoint, 0);
   ends.unshift(() => endpoint.close());
   const ask = async (): Promise<string> => {

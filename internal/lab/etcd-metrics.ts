@@ -1,6 +1,8 @@
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { SimMachine } from '../simulator/index.ts';
 import { asFields, asList, asText } from './configuration.ts';
+import type { Listener } from './network.ts';
 import type { LabWorld, Served } from './served.ts';
 
 /**
@@ -8,15 +10,20 @@ import type { LabWorld, Served } from './served.ts';
  * startup, so a change takes effect only after a reboot.
  */
 export function serveEtcdMetrics(lab: LabWorld, machine: SimMachine): Served {
-  let open: { readonly port: number; readonly server: Server } | undefined;
+  const server = createServer((request, response) => answer(lab, machine, request.url ?? '', response));
+  const sockets = new Set<Socket>();
+  let open: { readonly port: number; readonly listener: Listener } | undefined;
 
-  function close(): Promise<void> {
-    const { server } = open ?? {};
+  function accept(socket: Socket): void {
+    sockets.add(socket.on('close', () => sockets.delete(socket)));
+    server.emit('connection', socket.resume());
+  }
+
+  async function close(): Promise<void> {
+    const closed = open?.listener.close();
     open = undefined;
-    if (server === undefined) return Promise.resolve();
-    const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-    server.closeAllConnections();
-    return closed;
+    for (const socket of sockets) socket.destroy();
+    await closed;
   }
 
   return {
@@ -27,17 +34,16 @@ export function serveEtcdMetrics(lab: LabWorld, machine: SimMachine): Served {
       if (port === open?.port) return;
       void close();
       if (port === undefined) return;
-      const server = createServer((request, response) => answer(lab, machine, request.url ?? '', response));
-      server.on('error', (error) => lab.log(machine.name, `etcd cannot listen on ${port}: ${error.message}`));
-      server.listen({ host: machine.address, port });
-      open = { port, server };
+      const listener = lab.network.listen({ host: machine.address, port }, accept);
+      listener.ready.catch((error: Error) => lab.log(machine.name, `etcd cannot listen on ${port}: ${error.message}`));
+      open = { port, listener };
     },
     close,
   };
 }
 
 /** The port of the first URL in `listen-metrics-urls`. The host is ignored, because a lab node has one address. */
-function metricsPort(startedWith: string | undefined): number | undefined {
+export function metricsPort(startedWith: string | undefined): number | undefined {
   if (startedWith === undefined) return undefined;
   const given = asFields(asFields(JSON.parse(startedWith)).extraArgs)['listen-metrics-urls'];
   const [first] = Array.isArray(given) ? asList(given).map(asText) : asText(given).split(',');

@@ -13,14 +13,14 @@ const KUBELET_PORT = 10_250;
  * that the process reloads take effect at the next handshake, and the others when it restarts.
  */
 export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
-  const { world } = lab;
+  const { world, network } = lab;
   const now = (): number => world.clock.now();
   const { address, name } = machine;
   const onFailure = (error: Error): void => lab.log(name, `a port could not be opened: ${error.message}`);
   let began = { instance: 0, revision: 0 };
 
   const api = createPort({
-    ...{ address, now, onFailure },
+    ...{ network, address, now, onFailure },
     onRequest(request, response, certificate) {
       const beganAt = (): number => began.revision;
       const log = (line: string): void => lab.log(name, `kube-apiserver: ${line}`);
@@ -33,7 +33,7 @@ export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
     },
   });
   const kubelet = createPort({
-    ...{ address, now, onFailure },
+    ...{ network, address, now, onFailure },
     onRequest: (request, response, certificate) => serveKubelet(lab, machine, { request, response, certificate }),
   });
 

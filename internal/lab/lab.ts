@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { type Clock, createSystemClock } from '../../pkg/clock/index.ts';
 import { makeFolder } from '../../pkg/files/index.ts';
-import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import { beginReboot, foundWorld, type SimMachine, type World } from '../simulator/index.ts';
 import { keepOutOfGit } from '../store/index.ts';
-import { checkFree, KUBERNETES_PORT, type Reserved, reserveAddresses } from './addresses.ts';
+import { KUBERNETES_PORT, type Reserved, reserveAddresses } from './addresses.ts';
 import { type Blueprint, type BlueprintOptions, newBlueprint } from './blueprint.ts';
 import { checkBootable } from './bootable.ts';
 import { createCertificates } from './certificates.ts';
+import { apiPorts, chooseNetwork } from './choose-network.ts';
 import { adminKubeconfig, adminTalosconfig } from './credentials.ts';
 import { forward } from './endpoint.ts';
 import { createFaults, type FaultInForce, machineNamed } from './faults.ts';
@@ -63,24 +63,20 @@ export interface Lab extends AsyncDisposable {
 }
 
 /**
- * Starts a cluster that is served over sockets on loopback addresses, and
+ * Starts a cluster that is served over sockets on loopback addresses or behind its own proxy, and
  * resolves when every API answers and the credentials are in the directory.
  * Errors: {@link LabError}.
  */
 export async function startLab(options: LabOptions): Promise<Lab> {
-  const { directory, controlPlanes, workers } = options;
+  const { directory } = options;
   checkLabOptions(options);
   const host = options.clock ?? createSystemClock();
-  const reserved = await reserveAddresses({ controlPlanes, workers }, options.network);
+  const reserved = await reserveAddresses(options.network);
   try {
     const { addresses } = reserved;
     const makeBlueprint = options.blueprint ?? newBlueprint;
     const blueprint = await makeBlueprint({ ...options, addresses, now: host.now() });
-    for (const { name, role, address, config } of blueprint.placements) {
-      checkBootable({ name, role, config }, options.talosVersion);
-      const { apiServerPort } = readMachineConfig(config, name);
-      if (apiServerPort !== undefined) await checkFree(name, address, apiServerPort);
-    }
+    for (const placement of blueprint.placements) checkBootable(placement, options.talosVersion);
     await makeFolder(directory);
     // Keep these files out of Git, because a lab that copies a real cluster writes credentials that work there too.
     const keyFiles = ['secrets.yaml', 'talosconfig', 'kubeconfig'];
@@ -91,7 +87,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     });
     return await serve({ options, host, reserved, blueprint });
   } catch (error) {
-    reserved.server.close();
+    reserved.server?.close();
     throw error;
   }
 }
@@ -138,11 +134,13 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     timing: labTiming(bootSeconds),
     onTrace: ({ what }) => logs.add(...attributed(world, what)),
   });
+  const network = await chooseNetwork(reserved, world);
   const servers = new Map<SimMachine, readonly Served[]>();
   let isClosed = false;
   const lab: LabWorld = {
     world,
     certificates,
+    network,
     endpoint: { address: addresses.endpoint, port: KUBERNETES_PORT },
     log: (machine, line) => logs.add(machine, line),
     changed: once(() => {
@@ -150,7 +148,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     }),
   };
   clock.onEvent = lab.changed;
-  const endpoint = forward(reserved.server, world);
+  const endpoint = forward(reserved.server, lab);
   const faults = createFaults(world);
   const close = async (): Promise<void> => {
     clock.stop();
@@ -161,10 +159,11 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     servers.clear();
     // Close the endpoint last, because it reserves the addresses against other labs.
     await endpoint.close();
+    await network.close();
   };
   try {
     follow(lab, servers);
-    await untilServed(world);
+    await Promise.all(apiPorts(world).map((each) => untilListening(each.host, each.port, network.proxy)));
     const { clusterName, bundle } = blueprint;
     await writePrivate(join(directory, 'secrets.yaml'), await bundle.write());
     await writePrivate(join(directory, 'talosconfig'), await adminTalosconfig(lab, clusterName));
@@ -188,6 +187,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
       startedAt,
       bootSeconds,
       endpoint: `https://${addresses.endpoint}:${KUBERNETES_PORT}`,
+      ...(network.proxy !== undefined && { proxyUrl: network.proxy }),
       machines: world.machines().map((machine) => machineStatus(world, machine, faults.inForce)),
       etcdAlarms: [...world.etcd.alarms],
       faults: [...faults.inForce],
@@ -251,17 +251,6 @@ function once(act: () => void): () => void {
       act();
     });
   };
-}
-
-async function untilServed(world: World): Promise<void> {
-  const ports = world
-    .machines()
-    .flatMap(({ address, plane }) =>
-      (plane === undefined ? [50_000, 10_250] : [50_000, 50_001, plane.apiServer.port, 2379, 2380, 10_250]).map(
-        (port) => ({ address, port }),
-      ),
-    );
-  await Promise.all(ports.map(({ address, port }) => untilListening(address, port)));
 }
 
 /** Attributes a trace line to the node that its first word names, or else to the cluster. */

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Destination, dial } from '../../pkg/net/index.ts';
 import { LabError } from './lab-error.ts';
 
 /** How long to wait for one of the lab's listeners to open. */
@@ -12,10 +13,10 @@ const BETWEEN_MS = 10;
  * Resolves when the port accepts connections. Errors: {@link LabError} `addresses` after a minute, which allows for a
  * busy host.
  */
-export async function untilListening(address: string, port: number): Promise<void> {
+export async function untilListening(address: string, port: number, proxy?: string): Promise<void> {
   const until = performance.now() + PATIENCE_MS;
   for (;;) {
-    const failure = await dial(address, port);
+    const failure = await failureOf({ host: address, port, proxy });
     if (failure === undefined) return;
     if (performance.now() >= until) {
       throw new LabError(
@@ -37,13 +38,9 @@ export async function freePorts(address: string, count: number): Promise<number[
   return ports;
 }
 
-function dial(address: string, port: number): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: address, port });
-    socket.once('connect', () => {
-      socket.destroy();
-      resolve(undefined);
-    });
-    socket.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
-  });
+function failureOf(destination: Destination): Promise<string | undefined> {
+  return dial(destination, AbortSignal.timeout(PATIENCE_MS)).then(
+    (socket) => void socket.destroy(),
+    (error: NodeJS.ErrnoException) => error.code ?? error.message,
+  );
 }

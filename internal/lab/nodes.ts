@@ -3,7 +3,7 @@ import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import { APID_PORT } from '../../pkg/talos/index.ts';
 import type { SimMachine } from '../simulator/index.ts';
 import { addNode, destroyNode, loseNode, moveNode, replaceNode } from '../simulator/topology.ts';
-import { checkFree, type LabAddresses } from './addresses.ts';
+import { canListen, type LabAddresses } from './addresses.ts';
 import { checkBootable } from './bootable.ts';
 import { machineNamed } from './faults.ts';
 import { LabError } from './lab-error.ts';
@@ -104,9 +104,9 @@ async function freePlace(lab: LabWorld, addresses: LabAddresses, role: Role): Pr
     .find((each) => lab.world.at(each) === undefined);
   if (name === undefined || address === undefined)
     throw new LabError('refused', `a lab has room for ${ADDRESSES[role]} nodes of the role ${role}`);
-  await checkFree(name, address, APID_PORT).catch((cause: unknown) => {
-    const advice = `On macOS, add the address with: sudo ifconfig lo0 alias ${address} up`;
-    throw new LabError('addresses', `cannot listen on ${address}:${APID_PORT}`, advice, cause);
-  });
+  if (lab.network.proxy === undefined && !(await canListen({ host: address, port: APID_PORT }))) {
+    const advice = 'Free that port, or start a new lab with all the nodes that you need.';
+    throw new LabError('addresses', `cannot listen on ${address}:${APID_PORT}`, advice);
+  }
   return { name, address };
 }

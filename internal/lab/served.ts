@@ -1,5 +1,6 @@
 import type { Certificate, CertificateAndKey, Fingerprint, LeafProfile, PrivateKeyPem } from '../../pkg/pki/index.ts';
 import type { CertificateUse, SimMachine, World } from '../simulator/index.ts';
+import type { LabNetwork } from './network.ts';
 
 /** The listeners of one node. */
 export interface Served {
@@ -47,6 +48,7 @@ export interface Certificates {
 export interface LabWorld {
   readonly world: World;
   readonly certificates: Certificates;
+  readonly network: LabNetwork;
   /** The cluster's endpoint: an address of its own that forwards to any API server that is ready. */
   readonly endpoint: { readonly address: string; readonly port: number };
   /** Adds a line to the output of `ichor lab logs MACHINE`. The line must not contain a secret. */

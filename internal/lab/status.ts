@@ -33,6 +33,8 @@ export interface LabStatus {
   readonly bootSeconds: number;
   /** URL of the Kubernetes API. */
   readonly endpoint: string;
+  /** Present if the endpoint and the nodes can be reached only through the lab's proxy. */
+  readonly proxyUrl?: string;
   readonly machines: readonly MachineStatus[];
   readonly etcdAlarms: readonly string[];
   readonly faults: readonly FaultInForce[];

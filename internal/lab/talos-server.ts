@@ -35,6 +35,7 @@ export function serveTalos(lab: LabWorld, machine: SimMachine): Served {
   let identity = '';
   const proxy = createProxy({
     port: APID_PORT,
+    proxy: lab.network.proxy,
     identity: () => ({
       trust: machine.api.accepted,
       credentials: lab.certificates.leaf(machine, 'apid-client', machine.api.issuer),
@@ -110,6 +111,7 @@ export function serveTalos(lab: LabWorld, machine: SimMachine): Served {
 
 function open(lab: LabWorld, machine: SimMachine, port: Port, material: TlsMaterial): TlsListener {
   const listener = createTlsListener({
+    network: lab.network,
     address: machine.address,
     port: port.port,
     alpn: port.alpn,

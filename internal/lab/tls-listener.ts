@@ -1,4 +1,4 @@
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import {
   type Certificate,
@@ -8,6 +8,7 @@ import {
   type VerifyReason,
   verifyChain,
 } from '../../pkg/pki/index.ts';
+import { HOST_NETWORK, type LabNetwork, type Listener } from './network.ts';
 import { type AlertName, CIPHERS, sealedAlert } from './tls-alert.ts';
 import { type Wire, wireOver } from './wire.ts';
 
@@ -32,7 +33,7 @@ export interface TlsClient {
 }
 
 /** One port of a machine over TLS 1.3. */
-export interface TlsListener {
+export interface TlsListener extends Listener {
   /** Uses new certificates from the next handshake on. Open connections are not affected. */
   use(material: TlsMaterial): void;
   /** Simulates total packet loss: existing connections stall and new ones get no response. `thaw` resets them all. */
@@ -40,14 +41,12 @@ export interface TlsListener {
   thaw(): void;
   /** Ends the listener and every connection at once. */
   close(): Promise<void>;
-  /** Resolves when the port is bound; rejects where it cannot be. */
-  readonly ready: Promise<void>;
-  /** The port that was bound. */
-  port(): number;
 }
 
 /** How a port is served. */
 export interface TlsListenerOptions {
+  /** Defaults to the host's. */
+  readonly network?: LabNetwork | undefined;
   readonly address: string;
   readonly port: number;
   readonly material: TlsMaterial;
@@ -79,21 +78,10 @@ export function createTlsListener(options: TlsListenerOptions): TlsListener {
     admit(wire, raw, { ...options, material });
   }
 
-  const server: Server = createServer({ noDelay: true }, accept);
-  const ready = new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host: options.address, port: options.port }, () => {
-      server.removeListener('error', reject);
-      resolve();
-    });
-  });
+  const listener = (options.network ?? HOST_NETWORK).listen({ host: options.address, port: options.port }, accept);
 
   return {
-    ready,
-    port() {
-      const bound = server.address();
-      return typeof bound === 'object' && bound !== null ? bound.port : options.port;
-    },
+    ...listener,
     use(next) {
       if (isSame(material, next)) return;
       material = next;
@@ -108,7 +96,7 @@ export function createTlsListener(options: TlsListenerOptions): TlsListener {
       for (const raw of held) raw.resetAndDestroy();
     },
     close() {
-      const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      const closed = listener.close();
       // Close gracefully, as an exiting process does, so that clients can still read what was sent.
       for (const wire of wires) wire.hangUp();
       for (const raw of held) raw.destroy();

@@ -3,6 +3,7 @@ import { createCertificates } from '../../internal/lab/certificates.ts';
 import { createIssuer } from '../../internal/lab/issuer.ts';
 import { serveKubernetes } from '../../internal/lab/kube-server.ts';
 import { untilListening } from '../../internal/lab/listening.ts';
+import { HOST_NETWORK } from '../../internal/lab/network.ts';
 import { createRealClock } from '../../internal/lab/real-clock.ts';
 import type { LabWorld, Served } from '../../internal/lab/served.ts';
 import { labTiming } from '../../internal/lab/timing.ts';
@@ -85,7 +86,7 @@ export async function aKubeLab(shape: {
     for (const watcher of [...watchers]) watcher();
   };
   const endpoint = { address: `${prefixOf(shape.block)}.10`, port: 6443 };
-  const lab: LabWorld = { world, certificates, endpoint, log: () => undefined, changed: follow };
+  const lab: LabWorld = { world, certificates, network: HOST_NETWORK, endpoint, log: () => undefined, changed: follow };
   clock.onEvent = follow;
   follow();
   const ports = placements.flatMap(({ role, address }) =>

@@ -1,5 +1,6 @@
 import { createCertificates } from '../../internal/lab/certificates.ts';
 import { createIssuer } from '../../internal/lab/issuer.ts';
+import { HOST_NETWORK } from '../../internal/lab/network.ts';
 import { createRealClock } from '../../internal/lab/real-clock.ts';
 import type { LabWorld, Served } from '../../internal/lab/served.ts';
 import { serveTalos } from '../../internal/lab/talos-server.ts';
@@ -67,6 +68,7 @@ export async function aTalosLab(shape: TalosLabShape): Promise<TalosLab> {
   const lab: LabWorld = {
     world,
     certificates,
+    network: HOST_NETWORK,
     endpoint: { address: `${PREFIX}.10`, port: 6443 },
     log: (machine, line) => log.push(`${machine}: ${line}`),
     changed: follow,

@@ -81,8 +81,8 @@ interface Run extends DemoOptions {
 async function rotateUnderTraffic(run: Run): Promise<DemoResult> {
   const { lab, keys } = run;
   const old = await bundleIn(join(lab.directory, 'secrets.yaml'));
-  const { machines } = lab.status();
-  const prove = await prepareProofs(machines, old, keys ? KEY_TARGETS : TARGETS);
+  const { machines, proxyUrl } = lab.status();
+  const prove = await prepareProofs(machines, old, keys ? KEY_TARGETS : TARGETS, proxyUrl);
   await using traffic = startTraffic({
     servers: machines.flatMap(({ address, apiServerPort }) =>
       apiServerPort ? `https://${address}:${apiServerPort}` : [],

@@ -5,6 +5,8 @@ export interface TrafficCredentials {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+  /** The URL of the HTTP proxy that their kubeconfig names. */
+  readonly proxy?: string | undefined;
 }
 
 /** One request that the demo's background traffic sends to an API server. */
@@ -20,14 +22,15 @@ export class BadAnswerError extends Error {
 }
 
 /** Creates a connection pool for these credentials, with one keep-alive HTTPS agent per server. */
-export function connect({ ca, cert, key }: TrafficCredentials) {
+export function connect({ ca, cert, key, proxy }: TrafficCredentials) {
+  const route = proxy === undefined ? {} : { proxyEnv: { HTTPS_PROXY: proxy } };
   const agents = new Map<string, Agent>();
   const close = () => {
     for (const agent of agents.values()) agent.destroy();
   };
   return {
     agentOf(server: string): Agent {
-      const found = agents.get(server) ?? new Agent({ keepAlive: true, ca, cert, key, maxFreeSockets: 8 });
+      const found = agents.get(server) ?? new Agent({ keepAlive: true, ca, cert, key, maxFreeSockets: 8, ...route });
       agents.set(server, found);
       return found;
     },

@@ -293,5 +293,6 @@ export function kubeconfigCredentials(text: string): TrafficCredentials {
     ca: field('certificate-authority-data'),
     cert: field('client-certificate-data'),
     key: field('client-key-data'),
+    proxy: /proxy-url: (\S+)/.exec(text)?.[1],
   };
 }

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createServer as createHttp2Server, type Http2ServerRequest } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import { type Certificate, certificateFromDer } from '../../../pkg/pki/index.ts';
-import { createTlsListener, type TlsListener, type TlsMaterial } from '../tls-listener.ts';
+import { createTlsListener, type TlsListener, type TlsListenerOptions, type TlsMaterial } from '../tls-listener.ts';
 
 /** An HTTP/1.1 or HTTP/2 request. */
 export type Request = IncomingMessage | Http2ServerRequest;
@@ -29,8 +29,7 @@ export interface Port {
 }
 
 /** The address and handlers of a port. */
-export interface PortOptions {
-  readonly address: string;
+export interface PortOptions extends Pick<TlsListenerOptions, 'network' | 'address'> {
   /** Returns the current time, in milliseconds since the epoch. */
   now(): number;
   onRequest(request: Request, response: Response, certificate: Certificate | undefined): void;
@@ -60,6 +59,7 @@ export function createPort(options: PortOptions): Port {
   function listen(): void {
     if (wanted === undefined || open !== undefined || isEnded) return;
     const listener = createTlsListener({
+      network: options.network,
       address: options.address,
       port: wanted.port,
       material: wanted.material,

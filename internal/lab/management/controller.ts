@@ -40,7 +40,7 @@ export interface LabController {
  * has reported on the cluster and serves its web UI. Errors: {@link LabError}.
  */
 export async function startLabController(
-  { directory, endpoint }: Pick<LabStatus, 'directory' | 'endpoint'>,
+  { directory, endpoint, proxyUrl }: Pick<LabStatus, 'directory' | 'endpoint' | 'proxyUrl'>,
   { program, identity }: LabControllerOptions,
 ): Promise<LabController> {
   const { namespace, name } = LAB_CLUSTER;
@@ -59,13 +59,16 @@ export async function startLabController(
   );
 
   const access = ['--kubeconfig', kubeconfig, '--context', CONTEXT, '-n', namespace];
-  const { ports, flags: listeners } = await prepareListeners(directory, new URL(endpoint).hostname, clock);
+  // Prefer the lab's own address, where no other program takes the controller's ports while it restarts.
+  const address = proxyUrl === undefined ? new URL(endpoint).hostname : '127.0.0.1';
+  const { ports, flags: listeners } = await prepareListeners(directory, address, clock);
   const { origin } = stack.use(await serveGateway(ports));
   const flags = [...listeners, '--settle', `${SETTLE_SECONDS}s`];
   const { fd } = stack.use(await open(log, 'a', 0o600));
   const controller = stack.use(supervise([...program, 'controller', ...access, ...flags], fd));
   const source = ['--dir', directory, ...(identity === undefined ? [] : ['--identity', identity])];
-  await runIchor(program, ['cluster', 'register', name, ...source, '--yes', ...access]);
+  const route = proxyUrl === undefined ? [] : ['--proxy-url', proxyUrl];
+  await runIchor(program, ['cluster', 'register', name, ...source, ...route, '--yes', ...access]);
   await untilReported(api, clock, log);
   await untilListening(ports.address, ports.uiPort);
 
@@ -78,7 +81,7 @@ export async function startLabController(
   };
 }
 
-/** Chooses the controller's ports. They are on the lab's own address, so they are still free after a restart. */
+/** Chooses the controller's ports. */
 async function prepareListeners(
   directory: string,
   address: string,

@@ -23,9 +23,12 @@ export const FILE_ROUTES: readonly Route<Session>[] = [
     if (content === undefined) throw new GrpcError(CODE.notFound, `stat ${path}: no such file or directory`);
     yield* dataOf(content);
   }),
-  streaming(MachineServiceService.kubeconfig, async function* ({ boot }: Session) {
+  streaming(MachineServiceService.kubeconfig, async function* ({ boot }: Session, _request, call) {
     answering(() => planeOf(boot.machine, 'kubeconfig'));
-    yield* dataOf(gzipSync(tarOf('kubeconfig', await kubeconfigOf(boot))));
+    // Without the proxy, the file of `talosctl kubeconfig` would lead kubectl to another program's port. Ichor gets what
+    // a real node issues, so that it must keep the proxy by itself.
+    const proxy = call.headers['user-agent']?.startsWith('ichor') ? undefined : boot.lab.network.proxy;
+    yield* dataOf(gzipSync(tarOf('kubeconfig', await kubeconfigOf(boot, proxy))));
   }),
   streaming(MachineServiceService.dmesg, async function* ({ boot }: Session, { follow, tail }, call) {
     const line = ({ at, text }: Boot['console'][number]): Buffer =>
@@ -81,7 +84,7 @@ function adminLifetimeOf(config: string): { validityMs?: number } {
 }
 
 /** Builds a kubeconfig with a newly issued admin certificate. */
-async function kubeconfigOf(boot: Boot): Promise<Buffer> {
+async function kubeconfigOf(boot: Boot, proxy: string | undefined): Promise<Buffer> {
   const { lab, machine } = boot;
   const ca = machine.taken.kubernetes;
   if (ca === undefined) throw new GrpcError(CODE.failedPrecondition, 'k8s API server CA config is not set');
@@ -89,7 +92,9 @@ async function kubeconfigOf(boot: Boot): Promise<Buffer> {
   const { certificate, key } = await lab.certificates.issue(ca.issuing.fingerprint, profile);
   const clusterName = machine.view.clusterName ?? '';
   const server = apiServerOf(boot);
-  return Buffer.from(kubeconfigText({ clusterName, server, trust: ca.accepted, certificate, key: key.expose() }));
+  return Buffer.from(
+    kubeconfigText({ clusterName, server, proxy, trust: ca.accepted, certificate, key: key.expose() }),
+  );
 }
 
 /**

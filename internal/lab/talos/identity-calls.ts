@@ -1,5 +1,5 @@
 import { talosAdminProfile, writeCertificates } from '../../../pkg/pki/index.ts';
-import { writeTalosconfig } from '../../../pkg/talos/index.ts';
+import { proxyField, writeTalosconfig } from '../../../pkg/talos/index.ts';
 import { MachineServiceService } from '../../../proto/generated/talos/machine.ts';
 import { planeOf } from '../../simulator/index.ts';
 import { CODE, GrpcError, type Route, unary } from './grpc.ts';
@@ -20,7 +20,9 @@ export const IDENTITY_ROUTES: readonly Route<Session>[] = [
     const context = roles.length === 1 ? `${roles[0]?.replace(/^os:/, '')}@${clusterName}` : clusterName;
     const talosconfig = writeTalosconfig({
       context,
-      contexts: { [context]: { endpoints: [], nodes: [], trust: accepted, credentials, rest: {} } },
+      contexts: {
+        [context]: { endpoints: [], nodes: [], trust: accepted, credentials, rest: proxyField(lab.network.proxy) },
+      },
     });
     return {
       messages: [

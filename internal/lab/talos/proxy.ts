@@ -6,6 +6,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { connect as connectTls } from 'node:tls';
+import { type Destination, dial, ProxyError } from '../../../pkg/net/index.ts';
 import { type Certificate, type CertificateAndKey, toPkcs8 } from '../../../pkg/pki/index.ts';
 import { type Call, CODE, createUnframer, frame, GrpcError } from './grpc.ts';
 import { createQueue } from './queue.ts';
@@ -28,6 +29,9 @@ export interface ApidProxy {
 /** Metadata that apid does not forward from the caller to the target node. */
 const NOT_PASSED_ON = new Set(['node', 'nodes', 'talos-role', 'proxyfrom', 'host', 'te', 'content-type', 'connection']);
 
+/** How long apid waits for a TCP connection to another node. */
+const DIAL_MS = 20_000;
+
 /** A connection to another apid, and how many calls are on it. */
 interface Line {
   readonly opened: Promise<ClientHttp2Session>;
@@ -37,13 +41,14 @@ interface Line {
 }
 
 /** Creates a proxy that connects on demand, and calls `identity` for each new connection. */
-export function createProxy(options: { readonly port: number; identity(): ProxyIdentity }): ApidProxy {
+export function createProxy(options: Omit<Destination, 'host'> & { identity(): ProxyIdentity }): ApidProxy {
+  const { port, proxy } = options;
   const lines = new Map<string, Line>();
 
   function lineTo(address: string): Line {
     const known = lines.get(address);
     if (known !== undefined) return known;
-    const line = { opened: dial(address, options.port, options.identity()), calls: 0, isRetired: false };
+    const line = { opened: open({ host: address, port, proxy }, options.identity()), calls: 0, isRetired: false };
     lines.set(address, line);
     const forget = (): void => {
       if (lines.get(address) === line) lines.delete(address);
@@ -102,12 +107,16 @@ function headersOf(call: Call, roles: readonly string[], address: string) {
  * Connects, and waits for the peer's HTTP/2 settings. A server that rejects the client certificate sends an alert
  * instead of them, only after the handshake.
  */
-function dial(address: string, port: number, { trust, credentials }: ProxyIdentity): Promise<ClientHttp2Session> {
+async function open(destination: Destination, { trust, credentials }: ProxyIdentity): Promise<ClientHttp2Session> {
+  const { host: address, port } = destination;
+  const raw = await dial(destination, AbortSignal.timeout(DIAL_MS)).catch((error: Error) => {
+    throw unavailable(describe(error, address, port));
+  });
   const { promise, resolve, reject } = Promise.withResolvers<ClientHttp2Session>();
   const fail = (error: Error): void => reject(unavailable(describe(error, address, port)));
   const socket = connectTls({
+    socket: raw,
     host: address,
-    port,
     ca: trust.map(({ pem }) => pem),
     allowPartialTrustChain: true,
     cert: credentials.certificate.pem,
@@ -129,7 +138,7 @@ function dial(address: string, port: number, { trust, credentials }: ProxyIdenti
 /** Describes a connection error in grpc-go's wording, for the common cases. */
 function describe(error: Error, address: string, port: number): string {
   const code = 'code' in error ? String(error.code) : '';
-  if (code === 'ECONNREFUSED') {
+  if (code === 'ECONNREFUSED' || error instanceof ProxyError) {
     return `transport: Error while dialing: dial tcp ${address}:${port}: connect: connection refused`;
   }
   if (/ALERT_UNKNOWN_CA/.test(code))

@@ -3,9 +3,12 @@ import { textTable } from '../../text-table.ts';
 
 /** Formats a lab's status as text. */
 export function statusText(status: LabStatus): string {
-  const { directory, pid, endpoint, machines, etcdAlarms, faults, memoryBytes, controller } = status;
+  const { directory, pid, endpoint, proxyUrl, machines, etcdAlarms, faults, memoryBytes, controller } = status;
   return [
     `lab in ${directory} (process ${pid}, ${Math.round(memoryBytes / 1024 / 1024)} MiB), Kubernetes at ${endpoint}`,
+    ...(proxyUrl === undefined
+      ? []
+      : [`behind its own proxy at ${proxyUrl}, which its talosconfig and kubeconfig use`]),
     ...(controller === undefined ? [] : controllerLines(controller)),
     '',
     textTable([
