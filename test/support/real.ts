@@ -25,7 +25,7 @@ export interface RealNeeds {
 export function unmetNeeds(needs: RealNeeds): string[] {
   const unmet: string[] = [];
   if (needs.linux && process.platform !== 'linux') unmet.push(`needs Linux, this is ${process.platform}`);
-  if (needs.loopback && !HAS_LOOPBACK_RANGE) unmet.push('needs all of 127.0.0.0/8');
+  if (needs.loopback && !HAS_LOOPBACK_RANGE) unmet.push('needs all of 127.0.0.0/8, with the Kubernetes ports free');
   if (needs.proc && !HAS_PROC) unmet.push('needs /proc');
   if (needs.root && process.getuid?.() !== 0) unmet.push('needs root');
   if (needs.newestKubernetes && !usesKubernetesSource()) unmet.push('needs ICHOR_KUBERNETES=source');

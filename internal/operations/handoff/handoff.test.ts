@@ -12,7 +12,7 @@ import { createClusterView } from '../cluster-view.ts';
 import { credentialFiles } from './credential-files.ts';
 import { acknowledge, issueCredentials } from './handoff.ts';
 
-it("keeps this host's proxy password out of downloaded credentials", async () => {
+it("gives downloaded credentials the cluster's proxy without its password", async () => {
   using folder = aClusterFolder();
   const { bundle } = await aBundleDocument();
   const clock = createManualClock(MADE_AT);
@@ -23,7 +23,10 @@ it("keeps this host's proxy password out of downloaded credentials", async () =>
   const options = { store, view, clock, signal: new AbortController().signal, say: () => undefined };
 
   expect((await issueCredentials(options, credentialFiles(folder.path))).texts.talosconfig).toContain('hunter2');
-  expect((await issueCredentials(options)).texts.talosconfig).not.toContain('hunter2');
+  for (const text of Object.values((await issueCredentials(options)).texts)) {
+    expect(text).toContain('proxy-url: http://127.0.0.1:1\n');
+    expect(text).not.toContain('hunter2');
+  }
 });
 
 it('keeps the current credentials if the operation was aborted before the acknowledgement', async () => {
