@@ -10,7 +10,15 @@ it('`ichor controller` by default allows no evacuation hook and uses the default
   });
 });
 
+it('`ichor controller` reads durations as the other commands do', () => {
+  expect(controllerFlags({ listen: ':0', resync: '1h30m', settle: '1m5s', rebootRetry: '1m30s' })).toMatchObject({
+    resyncMs: 5_400_000,
+    settings: { aggregatorSettleMs: 65_000, rebootRetryMs: 90_000 },
+  });
+});
+
 it.each([
+  ['--resync', { resync: '1d1s' }],
   ['--listen', { listen: '8080' }],
   ['--listen', { listen: ':70000' }],
   ['--settle', { settle: '3m' }],

@@ -3,6 +3,7 @@ import { settingsOf } from '../../operations/request.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
 import { list, type OptionValues, text } from '../command.ts';
+import { parseSeconds } from '../duration.ts';
 
 export interface ControllerFlags
   extends Pick<ControllerOptions, 'namespaces' | 'settings' | 'resyncMs' | 'allowedHooks'> {
@@ -29,12 +30,9 @@ export function controllerFlags(options: OptionValues): ControllerFlags {
   };
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 };
-
 function duration(flag: string, given: string | undefined, mostMs: number): number | undefined {
   if (given === undefined) return undefined;
-  const [, count, unit = ''] = /^(\d+)([smh])$/.exec(given) ?? [];
-  const ms = Number(count) * (UNIT_MS[unit] ?? 0);
+  const ms = (parseSeconds(given) ?? 0) * 1_000;
   if (ms >= 1_000 && ms <= mostMs) return ms;
   throw new CliError('usage', `${flag}: expected a duration from 1s to ${mostMs / 60_000}m, got "${given}"`);
 }

@@ -68,6 +68,10 @@ describe('settingsOf, which derives the engine settings from the flags of a rota
     assert.deepEqual([aggregatorSettleMs, authenticationWatchMs], [120_000, 120_000]);
   });
 
+  it('takes a --settle value with two units', () => {
+    assert.equal(settingsOf(readRequest('rotate-ca', { settle: '1m30s' }, '/home/me')).aggregatorSettleMs, 90_000);
+  });
+
   it.each(['0s', '3m', '2', '-1s', '1.5s'])('rejects the invalid --settle value %s', (settle) => {
     assert.throws(() => readRequest('rotate-ca', { settle }, '/home/me'), {
       exit: 'usage',

@@ -12,6 +12,7 @@ import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
+import { parseSeconds } from '../duration.ts';
 import { checkNewRotation, readKeySpec } from '../keys/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
 
@@ -92,9 +93,8 @@ export function evacuationHookOf(
 /** Parses a settle time such as `2s`, `90s` or `2m`. It may not exceed the default. */
 export function settleOf(given: string | undefined): { readonly settleMs?: number } {
   if (given === undefined) return {};
-  const match = /^(\d+)(s|m)$/.exec(given);
-  const settleMs = Number(match?.[1]) * (match?.[2] === 'm' ? 60_000 : 1_000);
-  if (match !== null && settleMs >= 1_000 && settleMs <= DEFAULT_SETTINGS.aggregatorSettleMs) return { settleMs };
+  const settleMs = (parseSeconds(given) ?? 0) * 1_000;
+  if (settleMs >= 1_000 && settleMs <= DEFAULT_SETTINGS.aggregatorSettleMs) return { settleMs };
   throw new CliError(
     'usage',
     `--settle: expected 1s to ${DEFAULT_SETTINGS.aggregatorSettleMs / 1_000}s; "${given}" was given`,
