@@ -19,7 +19,7 @@ export type Outcome = 'passed' | 'failed' | 'not-done';
 export interface StepReport {
   readonly id: string;
   readonly title: string;
-  /** The items that this step covers in the two checklists for testing on real hardware, such as `first list, 2`. */
+  /** The checklist items of docs/reference/verification.md that this step covers, such as `first list, 2`. */
   readonly stands: readonly string[];
   readonly outcome: Outcome;
   readonly why?: string;

@@ -50,11 +50,11 @@ export async function rotate(
 export async function checkEnd(context: LaneContext, checks: Checks, rotated: Rotated): Promise<void> {
   const { code, output, trail, watched } = rotated;
   checks.that('ichor exits with code 0', code === 0, code === 0 ? 'exit code 0' : `${code}: ${lastLine(output)}`);
-  checks.that(
-    'at least one API server was ready at all times',
-    planesOf(context).length < 2 || watched.allUnready === 0,
-    `${watched.allUnready} times`,
-  );
+  const { allUnready } = watched;
+  const outages = `${allUnready || 'no'} ${allUnready > 1 ? 'outages' : 'outage'}`;
+  // A single API server is down whenever it restarts.
+  if (planesOf(context).length < 2) checks.figure('outages of the only API server', allUnready);
+  else checks.that('at least one API server was ready at all times', allUnready === 0, outages);
   for (const [name, ms] of Object.entries(watched.longestUnreadyMs)) {
     checks.figure(`${name}: longest /readyz outage`, `${(ms / 1000).toFixed(0)} s`);
   }
