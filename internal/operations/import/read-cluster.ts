@@ -19,7 +19,6 @@ import type { LostRotation } from '../../store/lost-rotation.ts';
 import { readExport } from '../../store/read-export.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import { checkClusterName } from '../cluster-name.ts';
-import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { type BeyondBundle, beyondBundle, encryptionBeyond } from './beyond-bundle.ts';
 import { closestPlane, currentPlane, foreignTargets, surveyWarnings } from './compare-planes.ts';
@@ -135,20 +134,36 @@ async function readControlPlane(target: ImportTarget, midRotation = false): Prom
   return { address, config, secrets, view, cluster: { name, endpoint } };
 }
 
+/** The config of the first endpoint that is a control plane. It is a worker's only if every endpoint is a worker. */
 async function readConfig({ connections, context }: ImportTarget): Promise<{ config: string; address: string }> {
   const { endpoints, trust, credentials } = context;
-  if (endpoints.length === 0) {
-    const advice = 'Add the control plane addresses with talosctl config endpoint.';
-    throw new OperationError('directory', 'the talosconfig has no endpoints', advice);
-  }
-  return firstAnswer(endpoints.map(addressOfEndpoint), async (address) => {
+  let worker: { config: string; address: string } | undefined;
+  let failure: unknown;
+  for (const address of endpoints.map(addressOfEndpoint)) {
     const client = connections.talos({ name: address, address, trust, credentials, proxy: proxyOfContext(context) });
     try {
-      return { config: (await client.configuration('active')).config.expose(), address };
+      const config = (await client.configuration('active')).config.expose();
+      if (!isWorker(config)) return { config, address };
+      worker ??= { config, address };
+    } catch (error) {
+      failure = error;
     } finally {
       client.close();
     }
-  });
+  }
+  if (failure !== undefined) throw failure;
+  if (worker !== undefined) return worker;
+  const advice = 'Add the control plane addresses with talosctl config endpoint.';
+  throw new OperationError('directory', 'the talosconfig has no endpoints', advice);
+}
+
+function isWorker(config: string): boolean {
+  try {
+    return readMachineConfig(config, 'the config of an endpoint').role === 'worker';
+  } catch {
+    // `secretsIn` says what is wrong with it.
+    return false;
+  }
 }
 
 function secretsIn(config: string, where: string, midRotation: boolean): SecretsBundle {
