@@ -9,6 +9,7 @@ import { type MergedFile, mergeIntoHome } from '../../operations/handoff/merge.t
 import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { nextOf, operationUnderWay } from '../../operations/operations.ts';
 import { restoreBundle } from '../../operations/restore/restore.ts';
+import { stillOutdated } from '../../operations/restore/still-outdated.ts';
 import { waitNotice } from '../../operations/wait-notice.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
@@ -25,6 +26,7 @@ import {
   remedyCommands,
   runnerOf,
 } from '../open-target.ts';
+import { printLine } from '../output.ts';
 import { readerAdvice } from '../readers.ts';
 import { acknowledgeOnly } from './acknowledge-only.ts';
 import { handOffLines, switchQuestion } from './hand-off-text.ts';
@@ -53,6 +55,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     { kind: 'credentials', action, operation },
     { store: cluster.store, view, clock: environment.clock, commandText },
   );
+  if (restoredFrom === undefined) await warnIfStillOutdated(invocation, { cluster, view });
   const { record } = await cluster.store.readState();
   let next: string | undefined;
   if (operation?.status.stage === 'AwaitingCredentials') {
@@ -87,6 +90,18 @@ async function restore(invocation: Invocation, { cluster, view }: Opened): Promi
   const { warnings, steps } = await readerAdvice(invocation, cluster);
   for (const line of [...restored.lines, ...warnings, ...steps]) output.say(line);
   return restored.from;
+}
+
+/** The credentials may work although other secrets are old, so this never fails the command. */
+async function warnIfStillOutdated(invocation: Invocation, { cluster, view }: Opened): Promise<void> {
+  const { clock, stderr } = invocation.environment;
+  const problem = await stillOutdated({ store: cluster.store, view, clock }).catch(() => undefined);
+  if (problem === undefined) return;
+  const status = commandFor(invocation, cluster, 'cluster status');
+  printLine(
+    stderr,
+    `warning: ${problem}. Ichor found no file to restore the bundle from. For the next step, run: ${status}`,
+  );
 }
 
 /**

@@ -2,7 +2,7 @@ import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import { secretsInBundle, secretsInReplacements } from '../../engine/leaks/held.ts';
 import type { HeldSecret } from '../../rotation/leaks.ts';
-import type { ClusterStore } from '../../store/index.ts';
+import { type ClusterStore, StoreError } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
 
@@ -30,9 +30,12 @@ export interface Unreadable {
   readonly needsIdentity: boolean;
 }
 
+const REPAIR_IT = 'Repair it, or put an intact copy there.';
+
 /** What to do about a file that cannot be read, by the kind of the error. */
 const WAYS_TO_READ: Readonly<Record<string, string>> = {
-  missing: 'Put it back there.',
+  missing: REPAIR_IT,
+  malformed: REPAIR_IT,
   identity: 'Pass the age identity that opens it with --identity.',
   'wrong-key': 'Pass the age identity that opens it with --identity, or its passphrase in ICHOR_PASSPHRASE.',
   passphrase: 'Set ICHOR_PASSPHRASE to its passphrase.',
@@ -58,14 +61,20 @@ export async function readSources(directory: ClusterStore): Promise<Sources> {
       const missing = secretsInBundle(document.bundle).filter((secret) => !isAmong(held, secret));
       if (missing.length > 0 || !present) sources.push({ document, store, missing, isExport: path === last?.path });
     } catch (error) {
-      const { kind = '' } = error as { readonly kind?: string };
-      const why = kind === 'missing' ? 'it is no longer there' : messageOf(error).replace(`${path}: `, '');
-      const way = WAYS_TO_READ[kind] ?? 'Make it readable.';
-      const text = `The keys of a rotation were saved in ${path}, which cannot be read (${why}). ${way}`;
-      problems.push({ text, needsIdentity: kind === 'identity' });
+      problems.push(unreadable(path, error));
     }
   }
   return { sources, problems };
+}
+
+function unreadable(path: string, error: unknown): Unreadable {
+  const { kind = '' } = error as { readonly kind?: string };
+  // A BundleError of this kind is about a value in the file.
+  const isGone = error instanceof StoreError && kind === 'missing';
+  const why = isGone ? 'it is no longer there' : messageOf(error).replace(`${path}: `, '');
+  const way = isGone ? 'Put it back there.' : (WAYS_TO_READ[kind] ?? 'Make it readable.');
+  const text = `The keys of a rotation were saved in ${path}, which cannot be read (${why}). ${way}`;
+  return { text, needsIdentity: kind === 'identity' };
 }
 
 export function isAmong(held: readonly HeldSecret[], { target, fingerprint, certificate }: HeldSecret): boolean {

@@ -153,6 +153,26 @@ describe("after the owner's tool has written the old files back", () => {
     expect((await run('cluster status')).stdout).toMatch(/Next: .*saved\.yaml.*no longer there.*cluster import/);
   });
 
+  it('cluster credentials says what is wrong with an export that cannot restore the bundle', async () => {
+    const { run, ok, rotate, remember, at, read } = await anOwnersDirectory();
+    const writeBack = remember();
+    await rotate('talos-token');
+    await ok('cluster bundle-export --to saved.yaml');
+    expect((await run('cluster credentials')).stderr).toBe('');
+    writeBack();
+
+    for (const [content, exit, problem] of [
+      [read('saved.yaml').replace(/^trustdinfo:\n.*\n/m, ''), 'refused', /trustdinfo.*Repair it/],
+      ['', 'refused', /is empty.*Repair it/],
+      [read('secrets.yaml'), 'ok', /warning: the bundle is out of date.*talos-token.*run: ichor cluster status --dir/],
+    ]) {
+      writeFileSync(at('saved.yaml'), content);
+      const result = await run('cluster credentials');
+      exited(result, exit);
+      expect(result.stderr).toMatch(problem);
+    }
+  });
+
   it('a leak response leaves no leaked secret in the copy, and is restored', async () => {
     const { rotate, remember, recover, copies, read } = await anOwnersDirectory();
     await rotate('talos-token');
@@ -168,6 +188,13 @@ describe("after the owner's tool has written the old files back", () => {
 });
 
 describe("after a colleague's later rotation", () => {
+  it('cluster credentials warns that the bundle is out of date', async () => {
+    const { run, rotate, copy } = await anOwnersDirectory();
+    await rotate(`talos-token --dir ${copy()}`);
+
+    expect((await run('cluster credentials')).stderr).toContain('the cluster has newer secrets (talos-token)');
+  });
+
   it('the copy is not restored, even once the nodes are back on its leaked secret', async () => {
     const { run, rotate, remember, copy, read, world, configs, sleep } = await anOwnersDirectory();
     const [writeBack, old] = [remember(), read('secrets.yaml')];
