@@ -12,6 +12,7 @@ import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
+import { withNearbyFolders } from './missing-bundle.ts';
 import { restoreAdvice, warnIfOutdated } from './outdated-bundle.ts';
 import { printLine } from './output.ts';
 
@@ -63,8 +64,14 @@ export function nameOf({ argument, environment }: Pick<Invocation, 'argument' | 
     : argument;
 }
 
-function isPath(argument: string): boolean {
+/** Whether a NAME argument is a path. */
+export function isPath(argument: string): boolean {
   return argument.includes('/') || argument === '.' || argument === '..';
+}
+
+/** Whether NAME is a path to this directory. */
+export function isPathTo(directory: string, { argument, environment }: Invocation): boolean {
+  return argument !== undefined && isPath(argument) && resolve(environment.workingDirectory, argument) === directory;
 }
 
 /** The talosconfig that talosctl would use in this environment. */
@@ -88,7 +95,10 @@ export async function openCluster(
     clock: environment.clock,
   };
   let credentials = await credentialsOf(invocation);
-  const first = await environment.openStore({ ...location, credentials });
+  const first = await environment.openStore({ ...location, credentials }).catch(async (error: unknown) => {
+    if (!(error instanceof StoreError) || error.kind !== 'missing') throw error;
+    throw await withNearbyFolders(error, directory, environment.workingDirectory);
+  });
   for (const repair of first.repairs) output.say(`note: ${repair}`);
   let store = first;
   if (bundle) {

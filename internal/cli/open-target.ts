@@ -4,18 +4,26 @@ import { isKubeError } from '../../pkg/kube/index.ts';
 import type { Runner } from '../operations/operations.ts';
 import { isRegistered } from '../operations/registration.ts';
 import { ALL_RECIPIENTS, commandLine, commandsOf } from '../store/command-line.ts';
-import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
-import { directoryOf, liveLockOwner, nameOf, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
+import { MissingBundleError } from './missing-bundle.ts';
+import {
+  directoryOf,
+  isPathTo,
+  liveLockOwner,
+  nameOf,
+  type OpenCluster,
+  type OpenOptions,
+  openCluster,
+} from './open-cluster.ts';
 
 /** The cluster that a command works on: in a directory, or registered with the controller. */
 export type OpenedTarget = OpenCluster | RegisteredCluster;
 
 /** How a command finds its cluster. */
 export interface TargetOptions extends OpenOptions {
-  /** What the command's NAME argument names. Default: the cluster. */
+  /** What the command's NAME argument names. Default: the cluster. For an operation, see `namedOperation`. */
   readonly names?: 'cluster' | 'operation';
   /** Set if the command changes nothing. It may then fall back to the controller even without a NAME argument. */
   readonly readOnly?: boolean;
@@ -47,7 +55,7 @@ export async function openTarget(invocation: Invocation, how: TargetOptions): Pr
   try {
     return await openCluster(invocation, how);
   } catch (error) {
-    if (!(error instanceof StoreError) || error.kind !== 'missing') throw error;
+    if (!(error instanceof MissingBundleError)) throw error;
     // Without NAME, only read-only commands fall back to the controller. `rotate-ca --yes` in the wrong directory must
     // not rotate whichever cluster kubectl points to.
     if (argument === undefined && how.readOnly !== true) throw error;
@@ -66,10 +74,18 @@ export function refuseOptions(options: OptionValues, names: readonly string[], w
 
 /**
  * The cluster name that the nodes must report, from the NAME argument. `undefined` for a TalosCluster, where NAME is
- * the resource's name and may differ from the one in the machine configs.
+ * the resource's name and may differ from the one in the machine configs. Also `undefined` for a path, which stands for
+ * `--dir`. But a shell completes the name `prod` to `prod/`, so a command that changes something still checks that.
  */
-export function expectedName(target: OpenedTarget, invocation: Invocation): string | undefined {
-  return target.kind === 'directory' ? nameOf(invocation) : undefined;
+export function expectedName(
+  target: OpenedTarget,
+  invocation: Invocation,
+  { readOnly }: Pick<TargetOptions, 'readOnly'> = {},
+): string | undefined {
+  if (target.kind !== 'directory') return undefined;
+  const name = nameOf(invocation);
+  if (!readOnly && invocation.argument === `${name}/`) return name;
+  return isPathTo(target.directory, invocation) ? undefined : name;
 }
 
 /** Where the cluster's state is kept, for messages. */

@@ -19,7 +19,7 @@ export async function showClients(invocation: Invocation): Promise<ExitName> {
   await using cluster = await openTarget(invocation, { readOnly: true, bundle: true });
   const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock });
-  const expected = expectedName(cluster, invocation);
+  const expected = expectedName(cluster, invocation, { readOnly: true });
   if (expected !== undefined)
     checkClusterName(expected, [{ name: await view.clusterName(), by: 'its control planes' }]);
   const operation = await operationUnderWay(store);

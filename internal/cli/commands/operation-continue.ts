@@ -16,7 +16,7 @@ export const operationContinue: Command = {
   summary: 'resume a paused or blocked operation',
   details:
     'The controller or the running ichor process picks it up. If neither is running, run the\nrotate command again.',
-  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress)' },
+  argument: { name: '[NAME]', summary: 'the operation or its cluster (default: the one in progress)' },
   options: [
     ...TARGET_OPTIONS,
     UNREACHABLE_OPTION,

@@ -24,7 +24,7 @@ and the etcd CA, and Dropping for the other CAs. Join secrets are never rolled b
 they have begun to change, an abort finishes replacing them.`,
   argument: {
     name: '[NAME]',
-    summary: 'the operation (default: the one in progress; for delete, otherwise the newest)',
+    summary: 'the operation or its cluster (default: the one in progress; for delete, otherwise the newest)',
   },
   options: [
     ...TARGET_OPTIONS,

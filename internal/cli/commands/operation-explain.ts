@@ -4,7 +4,10 @@ import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPT
 export const operationExplain: Command = {
   path: ['operation', 'explain'],
   summary: 'explain the state of an operation and what to do next',
-  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress, or else the newest)' },
+  argument: {
+    name: '[NAME]',
+    summary: 'the operation or its cluster (default: the one in progress, or else the newest)',
+  },
   options: [
     ...TARGET_OPTIONS,
     { flags: '--stored', summary: 'use only the stored status; do not contact the nodes' },

@@ -8,7 +8,7 @@ export const operationJoinConfig: Command = {
 those of the current stage. Apply the result with talosctl apply-config --insecure. It holds
 private keys, and is out of date once the rotation has moved on by two stages. If no control
 plane answers, the stage comes from the store. It also works after an import in mid-rotation.`,
-  argument: { name: '[NAME]', summary: 'operation name (default: the active one)' },
+  argument: { name: '[NAME]', summary: 'the operation or its cluster (default: the active one)' },
   options: [
     { flags: '--from <file>', summary: "the node's config, generated from secrets.yaml", completes: 'file' },
     { flags: '--to <file>', summary: 'the new file to write', completes: 'file' },

@@ -6,7 +6,7 @@ export const operationReport: Command = {
   summary: 'print the signed audit report of a completed operation, or verify one',
   details:
     'With --ca-file or --ca-fingerprint, --verify needs no access to the cluster. Otherwise it trusts the CAs in the secrets bundle.',
-  argument: { name: '[NAME]', summary: 'the operation (default: the newest)' },
+  argument: { name: '[NAME]', summary: 'the operation or its cluster (default: the newest)' },
   options: [
     { flags: '--format <format>', summary: 'format of the report', choices: ['json', 'html'], default: 'json' },
     { flags: '--verify <file>', summary: 'check the signature of a JSON or HTML report', completes: 'file' },

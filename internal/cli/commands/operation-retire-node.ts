@@ -8,7 +8,7 @@ export const operationRetireNode: Command = {
 the other control planes do not form a quorum. The operation then finishes with the remaining
 control planes. If two remain, each reboot interrupts the Kubernetes API. With --replace it waits
 for a new control plane instead; ichor operation join-config prepares the config.`,
-  argument: { name: '[NAME]', summary: 'operation name (default: the active one)' },
+  argument: { name: '[NAME]', summary: 'the operation or its cluster (default: the active one)' },
   options: [
     { flags: '--node <name>', summary: 'the lost control plane' },
     { flags: '--replace', summary: 'wait for a replacement before continuing' },

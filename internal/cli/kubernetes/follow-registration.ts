@@ -31,7 +31,7 @@ export async function followRegistration(
       throw new CliError('directory', `the one in context ${cluster.context} has another UID`);
     }
     printLine(environment.stderr, `note: ${fact}, so this command uses the controller`);
-    return cluster;
+    return { ...cluster, foundThrough: directory };
   } catch (error) {
     const { exit, message, advice } = explainError(error);
     const isAboutOperation = exit === 'not-found' && names === 'operation';

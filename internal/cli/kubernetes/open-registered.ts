@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../../pkg/kube/index.ts';
@@ -21,6 +22,7 @@ import { ownProxies } from './own-proxies.ts';
 import { credentialsHome, exportCommand, findHandOffKubeconfig, isLockedOut } from './restore-access.ts';
 import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
 import { selfHostedAccess, withHandoffFallback } from './self-hosted.ts';
+import { UnusableOperationError } from './unusable-operation.ts';
 
 /** A TalosCluster that was opened for one command. The controller runs its operations. */
 export interface RegisteredCluster extends AsyncDisposable {
@@ -36,6 +38,8 @@ export interface RegisteredCluster extends AsyncDisposable {
   readonly selection: readonly string[];
   /** The local directory for the user's credentials. It holds no bundle and may not exist yet. */
   readonly directory: string;
+  /** The registered cluster directory that led the command here, if one did. */
+  readonly foundThrough?: string;
   readonly files: CredentialFiles;
   /** Whether the controller runs inside this same cluster. */
   isSelfHosted(): Promise<boolean>;
@@ -55,12 +59,14 @@ const RETRY_WINDOW_MS = 600_000;
  */
 const FIRST_CALL_WINDOW_MS = 5_000;
 
+const UID_DIGITS = 8;
+
 /** Opens the TalosCluster that the command line selects. Errors: `not-found`, `usage`, `unreachable`. */
 export async function openRegistered(
   invocation: Invocation,
   names: 'cluster' | 'operation',
+  isPatient: boolean = waitsForApi(invocation),
 ): Promise<RegisteredCluster> {
-  const { options } = invocation;
   const management = await connectManagement(managementOptions(invocation));
   const { options: route } = await loadKubeconfig(managementOptions(invocation));
   let directory = givenDirectory(invocation);
@@ -69,9 +75,7 @@ export async function openRegistered(
   );
   const within = (windowMs: number): KubeClient => withRetry(base, retryPolicy(invocation, windowMs));
   try {
-    const first = within(
-      flag(options, 'acknowledge') || flag(options, 'follow') ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS,
-    );
+    const first = within(isPatient ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS);
     const resource = await selectCluster({ client: first, namespace: management.namespace }, invocation, names);
     directory ??= defaultDirectory(invocation, resource);
     return registered(invocation, management, { resource, directory, client: within(RETRY_WINDOW_MS) }, route);
@@ -81,7 +85,21 @@ export async function openRegistered(
   }
 }
 
-/** Tries the controller after no cluster directory was found. If that fails too, reports both. */
+/** Whether the command is likely to start while a rotation restarts the API server. */
+function waitsForApi({ options }: Invocation): boolean {
+  return flag(options, 'acknowledge') || flag(options, 'follow');
+}
+
+/** Whether this user has ever fetched the credentials of a TalosCluster named NAME. */
+async function isKnownHere(invocation: Invocation): Promise<boolean> {
+  const folders = await readdir(credentialsHome(invocation)).catch(() => []);
+  return folders.some((folder) => folder.slice(0, -UID_DIGITS) === `${invocation.argument}-`);
+}
+
+/**
+ * Tries the controller after no cluster directory was found. If that fails too, reports both. The user may only be in
+ * the wrong directory, so this does not wait for a controller of which there is no sign.
+ */
 export async function fallBackToController(
   invocation: Invocation,
   names: 'cluster' | 'operation',
@@ -89,8 +107,10 @@ export async function fallBackToController(
 ): Promise<RegisteredCluster> {
   if (kubeconfigFiles(managementOptions(invocation)).length === 0) throw noDirectory;
   try {
-    return await openRegistered(invocation, names);
+    const isPatient = waitsForApi(invocation) && (await isKnownHere(invocation));
+    return await openRegistered(invocation, names, isPatient);
   } catch (error) {
+    if (error instanceof UnusableOperationError) throw error;
     const { exit, message, advice } = explainError(error);
     if (exit === 'usage' || exit === 'detached' || exit === 'internal') throw error;
     const lines = [explainError(noDirectory).advice, `Also tried the controller: ${message}`, advice];
@@ -108,7 +128,7 @@ function givenDirectory({ options, environment }: Invocation): string | undefine
  * namespaces or contexts apart.
  */
 function defaultDirectory(invocation: Invocation, { metadata }: TalosCluster): string {
-  return join(credentialsHome(invocation), `${metadata.name}-${metadata.uid.slice(0, 8)}`);
+  return join(credentialsHome(invocation), `${metadata.name}-${metadata.uid.slice(0, UID_DIGITS)}`);
 }
 
 function registered(

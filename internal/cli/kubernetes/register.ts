@@ -13,7 +13,7 @@ import { flag, type Invocation, list, text } from '../command.ts';
 import { confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { readImportSource } from '../import/read-source.ts';
-import { directoryOf, type OpenCluster, openCluster } from '../open-cluster.ts';
+import { directoryOf, nameOf, type OpenCluster, openCluster } from '../open-cluster.ts';
 import { refuseOptions } from '../open-target.ts';
 import { managementOptions, withAdvice } from './select-cluster.ts';
 
@@ -29,7 +29,7 @@ const FILE_OPTIONS = ['talosconfig', 'talosContext', 'secrets'];
 
 /** `ichor cluster register` */
 export async function register(invocation: Invocation): Promise<ExitName> {
-  const { argument, options, output } = invocation;
+  const { options, output } = invocation;
   const proxyUrl = proxyUrlOf(invocation);
   // The lock keeps a rotation from starting in the directory while its keys are copied.
   await using directory = usesDirectory(invocation)
@@ -47,7 +47,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     talosconfig,
     loggingSecrets = [],
   } = await (directory === undefined ? fromFiles(invocation) : fromDirectory(invocation, directory));
-  const name = argument ?? cluster.name;
+  const name = nameOf(invocation) ?? cluster.name;
   const heading = `Cluster ${cluster.name} (${cluster.endpoint})`;
   management.followRotation(name, { bundle: document.bundle, previous: undefined, record: undefined });
   if (management.isOwnBundle(name) && loggingSecrets.length > 0)

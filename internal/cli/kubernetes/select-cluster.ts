@@ -1,6 +1,9 @@
+import { ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import { type OperationResource, TALOS_OPERATION, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { isKubeError, LoginError } from '../../../pkg/kube/index.ts';
+import { someNames } from '../../rotation/names.ts';
+import { StoreError } from '../../store/index.ts';
 import { isTrustError } from '../../store/kubernetes/connection.ts';
 import {
   getCluster,
@@ -8,12 +11,14 @@ import {
   type Management,
   type ManagementOptions,
   objectsOf,
+  parseOperation,
 } from '../../store/kubernetes/index.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
-import { nameOf } from '../open-cluster.ts';
+import { isPath, nameOf } from '../open-cluster.ts';
 import { loginHostOf } from './login.ts';
 import { exportCommand, findHandOffKubeconfig } from './restore-access.ts';
+import { UnusableOperationError } from './unusable-operation.ts';
 
 type Namespace = Pick<Management, 'client' | 'namespace'>;
 
@@ -34,31 +39,64 @@ export function managementOptions({ options, environment }: Invocation): Managem
 /** The TalosCluster that the user named, the one that the named operation belongs to, or the only one. */
 export async function selectCluster(
   at: Namespace,
-  { argument, options, environment }: Invocation,
+  invocation: Invocation,
   names: 'cluster' | 'operation',
 ): Promise<TalosCluster> {
+  const { argument, options } = invocation;
   const byOption = text(options, 'cluster');
-  const byArgument =
-    names === 'operation' && argument !== undefined
-      ? await clusterOfOperation(at, argument)
-      : nameOf({ argument, environment });
-  if (byOption !== undefined && byArgument !== undefined && byOption !== byArgument) {
-    throw new CliError('usage', `NAME selects cluster "${byArgument}", but --cluster selects "${byOption}"`);
+  if (names === 'cluster' || argument === undefined) {
+    const name = nameOf(invocation) ?? byOption;
+    checkSame(name, byOption);
+    return name === undefined ? onlyCluster(at) : namedCluster(at, name);
   }
-  const name = byOption ?? byArgument;
-  if (name === undefined) return onlyCluster(at);
-  const cluster = await getCluster(at.client, { namespace: at.namespace, name });
-  if (cluster !== undefined) return cluster;
-  throw new CliError('not-found', `TalosCluster "${name}" not found in namespace ${at.namespace}`, WHERE_ELSE);
+  const operations = objectsOf<OperationResource>(at.client, TALOS_OPERATION, at.namespace);
+  const operation = isPath(argument) ? undefined : await operations.get(argument);
+  if (operation !== undefined) {
+    checkSame(operation.spec.clusterRef.name, byOption);
+    return clusterOfOperation(at, invocation, operation);
+  }
+  // The command then checks that NAME means this cluster.
+  if (byOption !== undefined) return namedCluster(at, byOption);
+  return namedCluster(at, argument, 'operation or TalosCluster');
 }
 
-const WHERE_ELSE = 'Select another namespace with -n, or register the cluster with "ichor cluster register".';
+function checkSame(byArgument: string | undefined, byOption: string | undefined): void {
+  if (byOption !== undefined && byOption !== byArgument)
+    throw new CliError('usage', `NAME selects cluster "${byArgument}", but --cluster selects "${byOption}"`);
+}
+
+async function namedCluster(at: Namespace, name: string, kind: string = 'TalosCluster'): Promise<TalosCluster> {
+  const cluster = isPath(name) ? undefined : await getCluster(at.client, { namespace: at.namespace, name });
+  if (cluster !== undefined) return cluster;
+  throw new CliError('not-found', `${kind} "${name}" not found in namespace ${at.namespace}`, await whereElse(at));
+}
+
+const SHOWN_CLUSTERS = 10;
+
+/** Names the TalosClusters that the user may list, those of this namespace first. */
+async function whereElse({ client, namespace }: Namespace): Promise<string> {
+  const clusters = await listClusters(client)
+    .catch(() => listClusters(client, namespace))
+    .catch(() => []);
+  if (clusters.length === 0)
+    return 'Select another namespace with -n, or register the cluster with "ichor cluster register".';
+  const all = clusters.map(({ metadata }) => metadata);
+  const here = all.filter((each) => each.namespace === namespace).map(({ name }) => name);
+  const others = all
+    .filter((each) => each.namespace !== namespace)
+    .map((each) => `${each.name} (-n ${each.namespace})`);
+  return `Existing TalosClusters: ${someNames([...here, ...others], SHOWN_CLUSTERS)}. To add one, use "ichor cluster register".`;
+}
 
 async function onlyCluster({ client, namespace }: Namespace): Promise<TalosCluster> {
   const clusters = await listClusters(client, namespace);
   const [first] = clusters;
   if (first === undefined)
-    throw new CliError('not-found', `no TalosCluster found in namespace ${namespace}`, WHERE_ELSE);
+    throw new CliError(
+      'not-found',
+      `no TalosCluster found in namespace ${namespace}`,
+      await whereElse({ client, namespace }),
+    );
   if (clusters.length === 1) return first;
   const names = clusters.map(({ metadata }) => metadata.name).join(', ');
   throw new CliError(
@@ -68,10 +106,20 @@ async function onlyCluster({ client, namespace }: Namespace): Promise<TalosClust
   );
 }
 
-async function clusterOfOperation({ client, namespace }: Namespace, name: string): Promise<string> {
-  const operation = await objectsOf<OperationResource>(client, TALOS_OPERATION, namespace).get(name);
-  if (operation !== undefined) return operation.spec.clusterRef.name;
-  throw new CliError('not-found', `operation "${name}" not found in namespace ${namespace}`);
+async function clusterOfOperation(
+  at: Namespace,
+  invocation: Invocation,
+  operation: OperationResource,
+): Promise<TalosCluster> {
+  const { metadata, spec, status } = operation;
+  const isUnstarted = (status?.phase ?? 'Pending') === 'Pending' && !metadata.finalizers?.includes(ROTATION_FINALIZER);
+  try {
+    if (isUnstarted) parseOperation(operation);
+    return await namedCluster(at, spec.clusterRef.name);
+  } catch (error) {
+    if (!isUnstarted || !(error instanceof CliError || error instanceof StoreError)) throw error;
+    throw new UnusableOperationError(operation, managementOptions(invocation), error);
+  }
 }
 
 /** Adds advice to the usual failures of a first call to the controller's cluster. */

@@ -11,17 +11,29 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { UnusableOperationError } from '../kubernetes/unusable-operation.ts';
 import { liveLockOwner, lockCluster } from '../open-cluster.ts';
 import { commandFor, mayReadKeys, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { afterAbort } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { detachedText } from '../rotate/detached.ts';
 import { runRotation } from '../rotate/run.ts';
+import { namedOperation } from './named-operation.ts';
 
 /** `ichor operation delete`: aborts an operation, or refuses if it is past the point of no return. */
 export async function deleteOperation(invocation: Invocation): Promise<ExitName> {
+  try {
+    await using cluster = await openTarget(invocation, { names: 'operation', bundle: true });
+    return await deleteFrom(invocation, cluster);
+  } catch (error) {
+    if (!(error instanceof UnusableOperationError)) throw error;
+    const { withdrawOperation } = await import('../kubernetes/withdraw-operation.ts');
+    return withdrawOperation(invocation, error);
+  }
+}
+
+async function deleteFrom(invocation: Invocation, cluster: OpenedTarget): Promise<ExitName> {
   const { output, environment } = invocation;
-  await using cluster = await openTarget(invocation, { names: 'operation', bundle: true });
   const { store } = cluster;
   await checkRunOptions(invocation, cluster);
   const operation = await operationFor(invocation, cluster);
@@ -52,11 +64,13 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
 
 /**
  * The operation to abort or delete. Without NAME and with none in progress, `operation delete` takes the newest
- * completed operation, and `operation abort` fails.
+ * completed operation, and `operation abort` fails. A cluster's name never selects a completed one.
  */
 async function operationFor(invocation: Invocation, cluster: OpenedTarget): Promise<TalosOperation> {
-  const operation = await findOperation(cluster.store, invocation.argument);
-  if (isUnderWay(operation) || invocation.argument !== undefined || invocation.usedAlias === true) return operation;
+  const named = await namedOperation(invocation, cluster);
+  const operation = await findOperation(cluster.store, named);
+  const takesNewest = invocation.usedAlias === true && invocation.argument === undefined;
+  if (isUnderWay(operation) || named !== undefined || takesNewest) return operation;
   const { name } = operation.metadata;
   throw new CliError(
     'not-found',

@@ -12,6 +12,7 @@ import type { ExitName } from '../exit-codes.ts';
 import { commandFor, mayReadKeys, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { operationFactLines } from './get.ts';
+import { namedOperation } from './named-operation.ts';
 
 /** How many changes are shown; `-o json` has all that are kept. */
 const SHOWN_CHANGES = 15;
@@ -20,7 +21,8 @@ const SHOWN_CHANGES = 15;
 export async function explainOperation(invocation: Invocation): Promise<ExitName> {
   const isStored = flag(invocation.options, 'stored');
   await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: !isStored });
-  const operation = await findOperation(cluster.store, invocation.argument ?? (await refusedOperation(cluster.store)));
+  const named = await namedOperation(invocation, cluster);
+  const operation = await findOperation(cluster.store, named ?? (await refusedOperation(cluster.store)));
   const holder = (await runnerOf(cluster)) ?? null;
   const { phase, conditions, clients } = operation.status;
   const open =

@@ -10,11 +10,12 @@ import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { keyFacts } from '../keys/text.ts';
 import { openTarget } from '../open-target.ts';
+import { namedOperation } from './named-operation.ts';
 
 /** `ichor operation get` */
 export async function getOperation(invocation: Invocation): Promise<ExitName> {
   await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: false });
-  const operation = await findOperation(cluster.store, invocation.argument);
+  const operation = await findOperation(cluster.store, await namedOperation(invocation, cluster));
   const { reason, message } = operation.status;
   const text = [...operationFactLines(operation), `reason      ${reason}`, `message     ${message}`];
   await invocation.output.result(operation, text.join('\n'));

@@ -7,6 +7,7 @@ import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
+import { namedOperation } from './named-operation.ts';
 
 /** `ichor operation join-config` */
 export async function writeJoinConfig(invocation: Invocation): Promise<ExitName> {
@@ -26,7 +27,7 @@ export async function writeJoinConfig(invocation: Invocation): Promise<ExitName>
   await using target = await openTarget(invocation, { names: 'operation', bundle: true });
   await refuseOwnFile(path, target.directory);
   const ports = { store: target.store, connections: await environment.connections(), clock: environment.clock };
-  const config = await joinConfig(ports, invocation.argument, { text: given, path: source });
+  const config = await joinConfig(ports, await namedOperation(invocation, target), { text: given, path: source });
   await writeKeyFile(path, config.text);
   const { role, operation, isFromStore } = config;
   const stage = operation?.status.stage ?? null;

@@ -3,12 +3,14 @@ import { someNames } from '../../rotation/names.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { checkName } from '../import/export-bundle.ts';
 import { locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 
 /** `ichor operation list` */
 export async function listOperations(invocation: Invocation): Promise<ExitName> {
-  await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: false });
+  await using cluster = await openTarget(invocation, { readOnly: true, bundle: false });
+  if (cluster.kind === 'directory') await checkName(invocation, cluster);
   const operations = await cluster.store.listOperations();
   const rows = operations.map(({ metadata, spec, status }) => [
     metadata.name,

@@ -29,6 +29,29 @@ async function store(directory: string, stage: CaStage, targets: readonly CaTarg
   return opened;
 }
 
+describe("a cluster's name in place of an operation's", () => {
+  it.each(['list', 'get', 'explain --stored', 'pause', 'resume'])('works for operation %s', async (verb) => {
+    using folder = aClusterFolder();
+    await store(folder.path, 'Accepting');
+
+    for (const name of [basename(folder.path), `${basename(folder.path)}/`, folder.path]) {
+      const run = await runInProcess(['operation', ...verb.split(' '), name], { directory: join(folder.path, '..') });
+      assert.equal(run.code, 0, run.stderr);
+      assert.match(run.stdout, /rotate-1/);
+    }
+  });
+
+  it.each(['abort', 'delete'])('never makes operation %s take a completed operation', async (verb) => {
+    using folder = aClusterFolder();
+    const opened = await store(folder.path, 'Done');
+
+    const run = await runInProcess(['operation', verb, folder.path, '--yes']);
+
+    assert.match(run.stderr, /no operation is in progress/);
+    assert.ok(await opened.readOperation('rotate-1'));
+  });
+});
+
 describe('ichor operation list', () => {
   it('prints the operations as a table', async () => {
     using folder = aClusterFolder();

@@ -11,6 +11,7 @@ import { directoryOptions, type OpenedTarget, openTarget, remedyCommands, runner
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
+import { namedOperation } from './named-operation.ts';
 
 /** `ichor operation pause` and `ichor operation resume`. Both are idempotent. */
 export async function setPaused(invocation: Invocation, paused: boolean): Promise<ExitName> {
@@ -24,7 +25,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   using view = createClusterView({ store, connections: await environment.connections(), clock });
   const changed = await setOperationPaused(
     { store, view, clock, commandText: remedyCommands(invocation, cluster) },
-    invocation.argument,
+    await namedOperation(invocation, cluster),
     { paused, ...unreachableOf(options), ...workloadOptionsOf(options), ...clientOptionsOf(options), ...hook },
     () => registeredNodes(cluster),
   );

@@ -6,11 +6,13 @@ import { parseCertificates } from '../../../pkg/pki/index.ts';
 import { createReport } from '../../operations/report/report.ts';
 import { verifyReport } from '../../operations/report/signature.ts';
 import { certificateStatuses } from '../../operations/status/status.ts';
+import { readEvidence } from '../../store/evidence.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openTarget, refuseOptions } from '../open-target.ts';
 import { withNotesOn } from '../output.ts';
+import { namedOperation } from './named-operation.ts';
 
 const MAX_FILE_MIB = 16;
 const HOW = { bundle: true, names: 'operation', readOnly: true } as const;
@@ -24,11 +26,11 @@ export async function reportOperation(invocation: Invocation): Promise<ExitName>
   await using target = await openTarget({ ...invocation, output }, HOW);
   const cluster =
     target.kind === 'directory' ? basename(target.directory) : `${target.store.namespace}/${target.store.name}`;
+  // A report outlives its operation, which may have had the cluster's name.
+  const stored = argument === undefined ? undefined : await readEvidence(target.store, argument);
+  const name = stored?.operation ?? (await namedOperation(invocation, target));
   const { clock, version, stdout } = environment;
-  const { json, html } = await createReport(
-    { store: target.store, clock },
-    { name: argument, cluster, ichorVersion: version },
-  );
+  const { json, html } = await createReport({ store: target.store, clock }, { name, cluster, ichorVersion: version });
   stdout.write(text(options, 'format') === 'html' ? html : json);
   return 'ok';
 }

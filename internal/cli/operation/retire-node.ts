@@ -6,6 +6,7 @@ import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, openTarget, runnerOf } from '../open-target.ts';
+import { namedOperation } from './named-operation.ts';
 
 /** `ichor operation retire-node` */
 export async function retireNode(invocation: Invocation): Promise<ExitName> {
@@ -19,7 +20,7 @@ export async function retireNode(invocation: Invocation): Promise<ExitName> {
   const { store } = target;
   const { clock } = environment;
   using view = createClusterView({ store, connections: await environment.connections(), clock });
-  const operation = await findOperation(store, invocation.argument);
+  const operation = await findOperation(store, await namedOperation(invocation, target));
   const retirement = cancels ? undefined : await planRetirement({ store, view, clock }, operation, node);
   if (retirement !== undefined) {
     if (!replace) output.say(costOf(retirement));

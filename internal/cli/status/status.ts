@@ -30,7 +30,9 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   using display = announceActivity(environment);
   const live = await clusterStatus({ ...ports, view, onActivity: display.onActivity });
   if (live.cluster !== null)
-    checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
+    checkClusterName(expectedName(cluster, invocation, { readOnly: true }), [
+      { name: live.cluster, by: 'its control planes' },
+    ]);
   const reported = cluster.kind === 'controller' ? believedStatus(cluster.resource, clock.now()) : undefined;
   const isOutdated = live.findings.some(({ kind }) => kind === 'StoreOutdated');
   const custody = await custodyOf(invocation, cluster, isOutdated);

@@ -36,7 +36,7 @@ it('says the stage once at the hand-off, and does not tell cluster credentials t
   expect(exited(await ichor('cluster credentials'))).not.toMatch(/ichor cluster credentials(?! --acknowledge)/);
 });
 
-it('takes a NAME that a shell has completed to a path, and still checks it', async () => {
+it('takes a NAME that a shell has completed to a path, and still checks it before a change', async () => {
   const { ichor, path } = await aCaCluster(1);
   const parent = anEmptyFolder();
   for (const target of [join(parent, 'simulated'), join(parent, 'other')]) cpSync(path, target, { recursive: true });
@@ -47,7 +47,11 @@ it('takes a NAME that a shell has completed to a path, and still checks it', asy
     expect(status).toMatch(/^cluster simulated in \S+\/simulated$/m);
     exited(await ichor(`cluster bundle-export ${name}`));
   }
-  exited(await ichor(`cluster status ${parent}/other/`), 'refused');
+  cpSync(join(parent, 'other'), join(path, 'other'), { recursive: true });
+  for (const name of ['other/', './other', '.', `${parent}/other/`]) exited(await ichor(`cluster status ${name}`));
+  exited(await ichor('cluster rotate-ca ./other --dry-run'));
+  exited(await ichor('cluster rotate-ca other/ --yes'), 'refused');
+  exited(await ichor('cluster rotate-ca ./other --dir simulated --yes'), 'refused');
   rmSync(join(path, 'simulated'), { recursive: true });
   exited(await ichor('cluster rotate-ca simulated/ --yes'), 'directory');
 });
