@@ -24,5 +24,8 @@ runs:
         path: ${{ env.ICHOR_CACHE }}/tools
         key: tools-${{ inputs.cache }}-${{ hashFiles('test/tools/**', 'test/talos/**/*.go') }}
         restore-keys: tools-${{ inputs.cache }}-
+    # Docker drops forwarded packets. With br_netfilter loaded, that includes those between the test nodes.
+    - run: if command -v docker; then sudo iptables -I FORWARD -i ichor+ -o ichor+ -j ACCEPT; fi
+      shell: bash
     - run: npm ci
       shell: bash
