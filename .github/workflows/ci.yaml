@@ -48,5 +48,6 @@ jobs:
         with:
           cache: ci
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/install
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/small-host --project smoke whole-rotation
       - run: sudo --preserve-env env "PATH=$PATH" npm run tools
       - run: sudo --preserve-env env "PATH=$PATH" npm run test:real

@@ -37,9 +37,11 @@ describe('the test tiers', () => {
     );
   });
 
-  it('each run once in CI, apart from the nightly one', () => {
-    expect(projectsOf(read('.ci/run'))).toEqual(everyChange);
-    expect(projectsOfJobs('ci.yaml', 'test', 'real-components')).toEqual(everyChange);
+  it('each run once in CI, apart from the nightly one, and the smoke test again on a small host', () => {
+    const expected = [...everyChange, 'smoke'].sort();
+
+    expect(projectsOf(read('.ci/run'))).toEqual(expected);
+    expect(projectsOfJobs('ci.yaml', 'test', 'real-components')).toEqual(expected);
   });
 
   it('each run once on a small host, if they need no real component', () => {
