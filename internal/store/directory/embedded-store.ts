@@ -1,7 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join, relative } from 'node:path';
 import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type BundleCredentials, BundleError, openBundle } from '../../../pkg/bundle/index.ts';
+import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { changesIn } from '../../rotation/history/changes.ts';
@@ -25,7 +25,6 @@ import {
   removeRecordFile,
   replaceBundleFile,
   replacedTalosCa,
-  resealRecordFile,
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
@@ -33,7 +32,7 @@ import { setAsideDamaged } from './damaged-files.ts';
 import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { guardRecords, keepStoreOutOfGit, letIntoGit, releaseRecords, reviewGitRules } from './git-guard.ts';
-import { isUnknownBundle, keptKeys } from './kept-keys.ts';
+import { keptKeys } from './kept-keys.ts';
 import { writeLaterOutcomes } from './later-outcomes.ts';
 import { credentialPath, EXPORT_MARKER } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
@@ -47,7 +46,7 @@ import {
   updateOperation,
 } from './operation-files.ts';
 import { createProcesses, type Processes } from './process-identity.ts';
-import { resealReplacedBundles } from './reseal-bundles.ts';
+import { reseal } from './reseal.ts';
 import { findTalosconfig, type TalosconfigSearch } from './talosconfig-file.ts';
 import { readTextFile } from './text-file.ts';
 import { createWriteLock, type WriteLock } from './write-lock.ts';
@@ -218,38 +217,11 @@ class DirectoryStore implements EmbeddedStore {
       return result;
     }, options);
     if (this.#guarded) await guardRecords(this.directory, this.#guarded);
-    await this.#reseal();
+    const resealed = await reseal(this, this.#bundles, this.#documentFiles, (work) => this.#write(work));
+    this.#wasOutdated = resealed.isOutdated;
+    this.hasResealed ||= resealed.hasChanged;
+    this.resealWarnings = resealed.warnings;
     return lock;
-  }
-
-  /**
-   * Encrypts the files beside the bundle in the same way as the bundle. If the user cannot do that for one file, the
-   * others stay usable. An outdated bundle may name a recipient who was removed since, so nothing follows it.
-   */
-  async #reseal(): Promise<void> {
-    const skip = (error: unknown): [] => {
-      if (error instanceof BundleError || error instanceof StoreError) return [];
-      throw error;
-    };
-    const changed = (): void => {
-      this.hasResealed = true;
-    };
-    this.#wasOutdated = typeof (await whyOutdated(this).catch(skip)) === 'string';
-    if (this.#wasOutdated || (await isUnknownBundle(this.kept).catch(skip)) === true) {
-      const differs = (await this.isSealedOtherwise().catch(skip)) === true;
-      this.resealWarnings = differs
-        ? ["the bundle lacks the keys of a rotation, so Ichor's files keep their own encryption"]
-        : [];
-      return;
-    }
-    if ((await this.kept.follow().catch(skip)) === true && (await this.readBundle()).encrypted) changed();
-    for (const name of await sealedOtherwise(this.#bundles).catch(skip)) {
-      const text = await this.#documentFiles.readDocument(name).catch(skip);
-      if (typeof text === 'string')
-        await this.#documentFiles.writeDocument(name, text, { replaces: text }).then(changed, skip);
-    }
-    if ((await this.#write(() => resealRecordFile(this.#bundles)).catch(skip)) === true) changed();
-    this.resealWarnings = await this.#write(() => resealReplacedBundles(this.#bundles, changed)).catch(skip);
   }
 
   async isSealedOtherwise(): Promise<boolean> {
