@@ -1,5 +1,6 @@
 import { bootstrapSecret, bootstrapSecretName, type KubeObject, toTime } from '../../pkg/kube/index.ts';
 import { talosHas } from '../../pkg/machineconfig/index.ts';
+import { isApiServerReady } from './api-server-health.ts';
 import { IDENTITY, keysFor } from './encryption.ts';
 import { etcdKeyOf } from './kube/at-rest.ts';
 import { SECRETS } from './kube/config-maps.ts';
@@ -8,7 +9,6 @@ import type { ApiReply, ApiRequest, ApiUser } from './kube/request.ts';
 import { uidOf } from './kube/storage.ts';
 import { later } from './later.ts';
 import type { ApiServer, SimMachine } from './machine.ts';
-import { isApiServerReady } from './transitions.ts';
 import type { World } from './world.ts';
 
 const TOKEN = /^([0-9a-z]{6})\.([0-9a-z]{16})$/;

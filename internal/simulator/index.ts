@@ -1,3 +1,4 @@
+export { isApiServerReady, isListening, reachesEtcd } from './api-server-health.ts';
 export { stopApiServer } from './api-server-stop.ts';
 export { bootstrapUser, hasBootstrapSecret } from './bootstrap-tokens.ts';
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
@@ -33,11 +34,8 @@ export {
 export { BRISK, MEASURED, type Span, type Timing } from './timing.ts';
 export {
   beginReboot,
-  isApiServerReady,
-  isListening,
   powerOff,
   powerOn,
-  reachesEtcd,
   restartKubelet,
   servingIssuer,
   storeConfiguration,

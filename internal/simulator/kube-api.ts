@@ -1,3 +1,4 @@
+import { isApiServerReady, reachesEtcd } from './api-server-health.ts';
 import { reviewBootstrapToken } from './bootstrap-tokens.ts';
 import { hasSyncedSecrets } from './encryption.ts';
 import { encryptWritten, refuseUnreadable } from './kube/at-rest.ts';
@@ -10,7 +11,6 @@ import { plainView, type View } from './kube/view.ts';
 import { patch, replace } from './kube/writes.ts';
 import type { SimMachine } from './machine.ts';
 import { answerWithKeys } from './server-keys.ts';
-import { isApiServerReady, reachesEtcd } from './transitions.ts';
 import type { World } from './world.ts';
 
 /**

@@ -1,4 +1,5 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
+import { isApiServerReady } from './api-server-health.ts';
 import { type StorageKey, writeSecret } from './encryption.ts';
 import { hasExpired } from './expiry.ts';
 import { isRouted } from './join.ts';
@@ -8,7 +9,7 @@ import { BORN_NAMESPACES, type NamespaceState } from './kube/namespaces.ts';
 import { createStorage, type Storage } from './kube/storage.ts';
 import { type NodeState, newNode, type SimMachine } from './machine.ts';
 import { followNodes } from './node-pods.ts';
-import { isApiServerReady, servingIssuer } from './transitions.ts';
+import { servingIssuer } from './transitions.ts';
 import { createWorkloads, type Workloads } from './workloads.ts';
 import type { World } from './world.ts';
 

@@ -1,7 +1,8 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
 import { caSetFingerprint, ETCD_ROOT, SECRET_STATUS } from '../../pkg/talos/index.ts';
+import { isApiServerReady, isListening } from './api-server-health.ts';
 import { applyBootstrapManifest, hasBootstrapSecret } from './bootstrap-tokens.ts';
-import { hasSyncedSecrets, storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
+import { storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
 import { restartEtcdIfStale, writtenEtcdCas } from './etcd-restart.ts';
 import { hasTime } from './hardware.ts';
 import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
@@ -340,28 +341,6 @@ export function endpointsChanged(world: World, ofPlane: SimMachine): void {
     if (machine.role !== 'worker' || !machine.isUp || machine.isCutOff) continue;
     later(world, machine, world.timing.signing, () => askTrustd(world, machine));
   }
-}
-
-/** Whether the API server of a machine answers `/readyz` now; opens its connection to etcd where it has none. */
-export function isApiServerReady(world: World, machine: SimMachine): boolean {
-  const isAnswering = machine.plane?.apiServer.isFrozen !== true && isListening(world, machine);
-  return isAnswering && reachesEtcd(world, machine) && hasSyncedSecrets(world, machine);
-}
-
-/** Whether the API server's process takes requests at all. */
-export function isListening(world: World, { plane, isUp, isCutOff }: SimMachine): boolean {
-  return plane?.apiServer.isRunning === true && isUp && !isCutOff && world.clock.monotonic() >= plane.apiServer.readyAt;
-}
-
-/** Whether the local etcd is healthy, and the API server has or can open a connection to it. */
-export function reachesEtcd(world: World, machine: SimMachine): boolean {
-  const { plane } = machine;
-  if (plane === undefined || !world.etcd.isHealthy(machine)) return false;
-  const { apiServer, etcd } = plane;
-  if (apiServer.etcdLink === etcd.instance) return true;
-  if (!apiServer.etcdPool.includes(plane.etcdLeaf) || !etcd.pool.includes(plane.etcdLeaf)) return false;
-  apiServer.etcdLink = etcd.instance;
-  return true;
 }
 
 /** Starts a reboot. The Talos API goes down shortly afterwards, and returns in a new boot. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { importCycles } from './cycles.ts';
 import { layerViolations } from './layers.ts';
 import { purityViolations } from './purity.ts';
-import { readSources, type Source } from './sources.ts';
+import { readSources, type Source, withoutTypeImports } from './sources.ts';
 
 const PRODUCT = ['api', 'pkg', 'internal', 'cmd', 'ui'];
 
@@ -50,7 +50,11 @@ describe('the layer check', () => {
 });
 
 describe('import cycles', () => {
-  it('do not exist in the CLI, the engine, the use cases, the controller or the server', () => {
+  it('do not exist anywhere at run time', () => {
+    expect(importCycles(readSources(PRODUCT).map(withoutTypeImports))).toEqual([]);
+  });
+
+  it('do not exist even among types in the CLI, the engine, the use cases, the controller or the server', () => {
     const sources = readSources(['internal']).filter(({ path }) =>
       /^internal\/(cli|engine|operations|controller|server)\//.test(path),
     );

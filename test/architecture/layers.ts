@@ -1,4 +1,4 @@
-import { importsOf, type Source } from './sources.ts';
+import { importsOf, type Source, withoutTypeImports } from './sources.ts';
 
 /** The folders of the use-case layer (`internal/operations`) and of every layer below it. */
 const USE_CASES = [
@@ -140,7 +140,7 @@ export function layerViolations(sources: readonly Source[]): string[] {
       ...(LAYERS[layer] ?? []),
       ...(isTest ? [...TEST_ONLY, 'pkg', 'pino', 'yaml', 'node-forge', '@peculiar/x509'] : []),
     ];
-    const loaded = importsOf({ ...source, text: source.text.replaceAll(/^(import|export) type \{[^;]*;/gm, '') });
+    const loaded = importsOf(withoutTypeImports(source));
     for (const imported of importsOf(source)) {
       if (!loaded.includes(imported) && TYPES_ONLY[layer]?.some((each) => imported.startsWith(`${each}/`))) continue;
       if (imported.startsWith('node:')) continue;

@@ -49,6 +49,11 @@ export function importsOf(source: Source): string[] {
   return imports;
 }
 
+/** The file without the imports that load no code. */
+export function withoutTypeImports(source: Source): Source {
+  return { ...source, text: source.text.replaceAll(/^(import|export) type \{[^;]*;/gm, '') };
+}
+
 /** The text without comments; strings are kept, so a `//` inside one does not end the line. */
 export function withoutComments(text: string): string {
   return text.replaceAll(

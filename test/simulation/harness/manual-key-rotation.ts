@@ -1,7 +1,8 @@
+import { isApiServerReady } from '../../../internal/simulator/api-server-health.ts';
 import { IDENTITY, keysFor, type StorageKey, storageKeysOf } from '../../../internal/simulator/encryption.ts';
 import { storedObjects, storeUnder, unreadableObjects } from '../../../internal/simulator/kube/at-rest.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
-import { isApiServerReady, storeConfiguration } from '../../../internal/simulator/transitions.ts';
+import { storeConfiguration } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 
 const NEW_KEY: StorageKey = { provider: 'secretbox', name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };

@@ -1,9 +1,10 @@
 import type { Connections, HttpsOutcome, HttpsProbe } from '../../../internal/engine/index.ts';
+import { isListening } from '../../../internal/simulator/api-server-health.ts';
 import { compactEtcd } from '../../../internal/simulator/etcd-disk.ts';
 import { etcdGet, etcdPut } from '../../../internal/simulator/etcd-kv.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import { isListening, servingIssuer } from '../../../internal/simulator/transitions.ts';
+import { servingIssuer } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { type EtcdClient, EtcdError, type EtcdOptions } from '../../../pkg/etcd/index.ts';
 import type { Certificate, TokenProbe } from '../../../pkg/pki/index.ts';

@@ -1,11 +1,12 @@
 import { isIP } from 'node:net';
+import { isListening } from '../../../internal/simulator/api-server-health.ts';
 import { bootstrapUser } from '../../../internal/simulator/bootstrap-tokens.ts';
 import { hasExpired } from '../../../internal/simulator/expiry.ts';
 import { isDryRun } from '../../../internal/simulator/kube/verbs.ts';
 import { type ApiReply, answer, failure } from '../../../internal/simulator/kube-api.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import { isListening, servingIssuer } from '../../../internal/simulator/transitions.ts';
+import { servingIssuer } from '../../../internal/simulator/transitions.ts';
 import { withoutStack } from '../../../internal/simulator/without-stack.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import {

@@ -1,5 +1,6 @@
+import { isApiServerReady } from '../../../internal/simulator/api-server-health.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
-import { beginReboot, isApiServerReady } from '../../../internal/simulator/transitions.ts';
+import { beginReboot } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { cordonByOthers } from './foreign-cordon.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { isApiServerReady } from '../../../internal/simulator/api-server-health.ts';
 import { BRISK } from '../../../internal/simulator/timing.ts';
-import { isApiServerReady } from '../../../internal/simulator/transitions.ts';
 import { checkersFor, run, type Scenario } from '../harness/index.ts';
 import { simulations } from '../one-world.ts';
 import { OUTCOMES } from '../ports/faults.ts';

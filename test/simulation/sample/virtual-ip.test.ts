@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { isListening } from '../../../internal/simulator/api-server-health.ts';
 import { stopApiServer } from '../../../internal/simulator/api-server-stop.ts';
 import { containersOf } from '../../../internal/simulator/talos-answers.ts';
-import { beginReboot, isListening, powerOff, restartKubelet } from '../../../internal/simulator/transitions.ts';
+import { beginReboot, powerOff, restartKubelet } from '../../../internal/simulator/transitions.ts';
 import { virtualIpHolder } from '../../../internal/simulator/virtual-ip.ts';
 import { createWorld } from '../../../internal/simulator/world.ts';
 import { checkersFor, run } from '../harness/index.ts';

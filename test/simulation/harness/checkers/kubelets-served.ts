@@ -1,5 +1,5 @@
+import { isApiServerReady } from '../../../../internal/simulator/api-server-health.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
-import { isApiServerReady } from '../../../../internal/simulator/transitions.ts';
 import type { Checker } from '../run.ts';
 
 /**

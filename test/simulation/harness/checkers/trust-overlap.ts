@@ -1,6 +1,7 @@
+import { isListening } from '../../../../internal/simulator/api-server-health.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { prints } from '../../../../internal/simulator/material.ts';
-import { isListening, servingIssuer } from '../../../../internal/simulator/transitions.ts';
+import { servingIssuer } from '../../../../internal/simulator/transitions.ts';
 import type { Checker, Moment } from '../run.ts';
 
 /**
