@@ -109,7 +109,7 @@ export function followKubeconfig(file: string, traffic: Traffic): NodeJS.Timeout
 }
 
 /** Reads what the kernel counts for the process: its CPU time in ticks of 10 ms and its resident pages. */
-function watchUsage({ child }: IchorProcess) {
+export function watchUsage({ child }: IchorProcess) {
   let cpuMs = 0;
   let peakRssBytes = 0;
   const read = () => {

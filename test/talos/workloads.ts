@@ -53,7 +53,7 @@ const READINGS: readonly TrustReading[] = ['reload', 'once'];
 export const CLIENT_PORTS: Readonly<Record<TrustReading, number>> = PORTS.client;
 
 /** The ports at which the clients of `deployRouteClients` report their counters. */
-export const ROUTE_PORTS = { service: 9183, kubePrism: 9184 } as const;
+export const ROUTE_PORTS = { service: 9183, kubePrism: 9184, readsOnce: 9185 } as const;
 
 /** The API group that an aggregated API server serves. */
 export function aggregatedGroup(reading: TrustReading): string {
@@ -77,18 +77,19 @@ export async function deployWorkloads(cluster: TalosCluster): Promise<Workloads>
 }
 
 /**
- * Deploys two Kubernetes API clients with these request intervals. One connects through KubePrism, and the other
- * through the `kubernetes` Service, which needs kube-proxy.
+ * Deploys three Kubernetes API clients with these request intervals. One connects through KubePrism, and two through
+ * the `kubernetes` Service, which needs kube-proxy. All but `readsOnce` reread `ca.crt` for every request.
  */
 export function deployRouteClients(
   cluster: TalosCluster,
   intervalsMs: Readonly<Record<keyof typeof ROUTE_PORTS, number>>,
 ): Promise<void> {
   const container = (route: keyof typeof ROUTE_PORTS): object =>
-    clientContainer(ROUTE_PORTS[route], ['reload', `${intervalsMs[route]}ms`]);
+    clientContainer(ROUTE_PORTS[route], [route === 'readsOnce' ? 'once' : 'reload', `${intervalsMs[route]}ms`]);
   return deploy(cluster, [
     NAMESPACE_MANIFEST,
     deployment('client-service', { replicas: 1, pod: { hostNetwork: true, containers: [container('service')] } }),
+    deployment('client-reads-once', { replicas: 1, pod: { hostNetwork: true, containers: [container('readsOnce')] } }),
     deployment('client-kubeprism', { replicas: 1, pod: onWorker(container('kubePrism')) }),
   ]);
 }

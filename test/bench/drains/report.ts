@@ -23,11 +23,12 @@ function roundLines(title: string, { seconds, drains, outages }: Round): string[
   ];
 }
 
-function halfLines(name: string, { samples }: Half): string[] {
+function halfLines(name: string, { samples, rotation }: Half): string[] {
   if (samples.length === 0) return [`${name}: not run`];
   return [
     ...roundsOf(samples).flatMap((round, index) => roundLines(`${name}, round ${index + 1}`, round)),
     `${name}: at most ${Math.ceil(most(samples.map(({ gapMs }) => gapMs)) / 1_000)} s between two readings`,
+    ...(rotation?.peakMB ? [`${name}: at most ${rotation.peakMB} MB of memory`] : []),
   ];
 }
 

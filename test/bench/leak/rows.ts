@@ -22,7 +22,9 @@ import { countVirtualIp } from './virtual-ip-client.ts';
 import type { Link, Workstation } from './workstation.ts';
 
 interface Row {
-  /** The arguments of `ichor cluster rotate`. Without them, talosctl rotates. */
+  /** The subcommand of `ichor cluster`. By default, `rotate`. */
+  readonly command?: string;
+  /** Its arguments. Without them, talosctl rotates. */
   readonly args?: readonly string[];
   readonly commit?: string;
   /** An edit to Ichor's source code, to measure an alternative implementation. */
@@ -52,7 +54,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'leak-busy': { args: LEAK, isBusy: true },
   far: { args: LEAK, fill: 1, link: { roundTripMs: 80, megabits: 50 } },
   large: { args: ['--only', 'etcd-encryption'], fill: 10, isSingle: true },
-  'two-cas': { args: ['--only', 'talos,kubernetes'] },
+  'two-cas': { command: 'rotate-ca', args: ['--restart-policy', 'needed'] },
+  'two-cas-default': { command: 'rotate-ca', args: [] },
   talosctl: {},
 };
 
@@ -76,7 +79,8 @@ export function measureRow(name: string): Promise<object> {
       ? { controlPlanes: 1, workers: 0 }
       : { controlPlanes: 3, workers: 1, virtualIp: row.args === LEAK };
     const cluster = await keep(talosCluster({ ...shape, name: 'bench31', patches, signal }));
-    if (!row.isSingle) await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250 });
+    if (!row.isSingle)
+      await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250, readsOnce: 250 });
     await createSecrets(cluster, 50);
     if (row.fill !== undefined) await fillCluster(cluster.kubeconfigFile, row.fill);
     await untilHealthy(cluster);
@@ -85,8 +89,7 @@ export function measureRow(name: string): Promise<object> {
     if (workstation) sayOnStderr(`bench: talosctl etcd snapshot: ${JSON.stringify(talosctlSnapshot)}`);
     const leaked = readFileSync(cluster.secretsFile, 'utf8');
     const program = join(build.path, 'dist', 'ichor.js');
-    const work = () =>
-      row.args ? rotate(cluster, row.args, program, workstation) : rotateWithTalosctl(cluster, signal);
+    const work = () => (row.args ? rotate(cluster, row, program, workstation) : rotateWithTalosctl(cluster, signal));
     const { result, clients: pods } = row.isSingle
       ? { result: await work(), clients: undefined }
       : await countClients(cluster, ROUTE_PORTS, work);
@@ -101,7 +104,7 @@ export function measureRow(name: string): Promise<object> {
 
 async function rotate(
   cluster: TalosCluster,
-  args: readonly string[],
+  { command = 'rotate', args = [] }: Row,
   program: string,
   workstation: Workstation | undefined,
 ): Promise<RotationFigures> {
@@ -118,7 +121,7 @@ async function rotate(
     observeRotation({
       cluster,
       directory: directory.path,
-      command: 'rotate',
+      command,
       args,
       program,
       afterwards,
