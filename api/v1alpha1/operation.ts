@@ -211,7 +211,7 @@ export type OperationSpec = TalosOperation['spec'];
 /** Status of an operation. */
 export type OperationStatus = TalosOperation['status'];
 
-/** The part of the status that only CA rotations have. */
+/** The progress of the CAs, and the reboots, workloads and nodes of every type of operation. */
 export type CaRotationStatus = OperationStatus['caRotation'];
 
 /** What the evacuation hook is asked about one machine, and what it answered. */

@@ -72,7 +72,7 @@ export const REASONS = {
   RollingControlPlanes: 'Control planes are rebooted one at a time, with a health check before each.',
   CordoningControlPlane: 'A control plane is being prepared for its reboot.',
   DrainingControlPlane:
-    'A node is being drained, or its reboot waits for a workload. The message names the workload and what holds it. After two drains without a reboot, run ichor operation resume.',
+    'A node is being drained, or its reboot waits for a workload. The message names the workload and what holds it. If Ichor has stopped retrying the drain, fix the cause and run ichor operation resume.',
   EvacuatingStorage:
     'The evacuation hook is moving storage off a control plane before its reboot. If this persists, check your storage system.',
   ReadmittingStorage:

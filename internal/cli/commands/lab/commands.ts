@@ -114,7 +114,7 @@ const labAdd: Command = {
 const labReplace: Command = {
   path: ['lab', 'replace'],
   summary: 'destroy a lab node and boot an empty one at its address',
-  details: `The etcd member and the Node of the old machine stay, as they do on real hardware.
+  details: `The old Node stays. So does the old etcd member, unless the new machine has the same name.
 By default the new machine gets the last config of the old one. A control plane that etcd
 cannot lose must be powered off first; then restore with talosctl bootstrap --recover-from.`,
   argument: { name: '<MACHINE>', summary: 'the node name' },
