@@ -19,6 +19,7 @@ export const RELEASES = [
   'ecaa2f9f',
   '9e5bbeb2',
   'e8d73b15',
+  '0415cc5f',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

@@ -3,6 +3,7 @@ import { RELEASES } from '../../support/released-ichor.ts';
 import { finishedDirectory } from './finished-directory.ts';
 import { interruptedDrain } from './interrupted-drain.ts';
 import { interruptedRotations, stopsOf, type Tier } from './interrupted-rotations.ts';
+import { ownersFiles } from './owners-files.ts';
 import { releaseForSuite } from './released-lab.ts';
 import { sameAnswers } from './same-answers.ts';
 import { sameInterface } from './same-interface.ts';
@@ -43,6 +44,7 @@ function comparisons(commit: Release, { tree, released }: ReturnType<typeof rele
   if (isSince('ecaa2f9f')) interruptedDrain(released);
   if (commit === '9e5bbeb2') sharedDirectory(released);
   if (isSince('e8d73b15')) spareCopy(released);
+  if (isSince('0415cc5f')) ownersFiles(released);
   finishedDirectory(released);
   sameInterface(tree);
 }

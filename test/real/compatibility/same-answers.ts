@@ -48,6 +48,7 @@ const COMMANDS_SINCE = {
     'cluster bundle-export --to ../export.yaml',
     'cluster status',
   ],
+  '0415cc5f': [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

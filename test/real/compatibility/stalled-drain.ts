@@ -18,6 +18,7 @@ const SHORT_DEADLINE = {
 const STALLING: Readonly<Record<string, { readonly edit?: SourceEdit; readonly options: readonly string[] }>> = {
   '9e5bbeb2': { edit: SHORT_DEADLINE, options: [] },
   e8d73b15: { options: ['--drain-timeout', '5s'] },
+  '0415cc5f': { options: ['--drain-timeout', '5s'] },
 };
 
 /** Lets a PodDisruptionBudget stall a drain of the release, if it stores a stall. */
