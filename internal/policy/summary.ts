@@ -6,7 +6,6 @@ import {
   type RotationPolicyStatus,
   stampConditions,
 } from '../../api/v1alpha1/resources/index.ts';
-import { someNames } from '../rotation/names.ts';
 import { canaryFailure } from './canary.ts';
 import type { PolicyObservation } from './model.ts';
 import { whyUnreadable } from './readable.ts';
@@ -52,7 +51,7 @@ function ready(
   if (problems.length > 0) return not('InvalidPolicy', problems.join('; '));
   if (clusters.length === 0) return not('NoClusters', 'spec.clusters matches no TalosCluster');
   if (observation.clusters.length > 0 && observation.clusters.every(({ isMissing }) => isMissing)) {
-    const names = someNames(observation.clusters.map(({ name }) => name));
+    const names = observation.clusters.map(({ name }) => name).join(', ');
     return not('NoClusters', `spec.clusters matches no TalosCluster; missing or being deleted: ${names}`);
   }
   const stopper = clusters.find(({ state }) => state === 'Blocked');
