@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { REGISTRATION_NAME } from '../store/directory/layout.ts';
+import { REGISTRATION_NAME } from '../store/files/layout.ts';
 import { OperationError } from './error.ts';
 import { readPrivateFile, writePrivateFile } from './handoff/private-file.ts';
 

@@ -1,17 +1,7 @@
 // The public exports of this package.
 export type { ClusterAccess } from './access.ts';
 export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/embedded-store.ts';
-// The next line's exports are internal, for tests and the simulator.
-export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './directory/file-system.ts';
 export { keepOutOfGit } from './directory/git-guard.ts';
-export {
-  bundleNames,
-  credentialPath,
-  findBundle,
-  isStoreName,
-  ORIGIN_NAME,
-  RENDERED_DIRECTORY,
-} from './directory/layout.ts';
 export type { HeldLock, LockOwner } from './directory/lock.ts';
 export { isOperationName } from './directory/operation-files.ts';
 export { createProcesses, type Liveness, type Processes, type ProcessIdentity } from './directory/process-identity.ts';
@@ -27,6 +17,16 @@ export {
   RECORD_DOCUMENTS,
 } from './documents.ts';
 export { fromFileSystem, StaleOperationError, StoreError, type StoreErrorKind, type WriteOutcome } from './error.ts';
+// The next line's exports are internal, for tests and the simulator.
+export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './files/file-system.ts';
+export {
+  bundleNames,
+  credentialPath,
+  findBundle,
+  isStoreName,
+  ORIGIN_NAME,
+  RENDERED_DIRECTORY,
+} from './files/layout.ts';
 export { currentCas, knownCas } from './known-cas.ts';
 export { readRepairRecord, writeRepairRecord } from './repair-record.ts';
 export type {

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { parseYaml } from '../../pkg/yaml/index.ts';
 import type { RepairRecord } from '../rotation/repair/model.ts';
-import { readingFile } from './directory/text-file.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
+import { readingFile } from './files/text-file.ts';
 import { updateTyped } from './typed-document.ts';
 
 /**

@@ -8,7 +8,7 @@ import {
   staleAnnotations,
   staleCopiesOf,
 } from '../../operations/stale/stale-copies.ts';
-import { documentPath } from '../../store/directory/document-files.ts';
+import { documentPath } from '../../store/files/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import type { OpenedTarget, Suggesting } from '../open-target.ts';

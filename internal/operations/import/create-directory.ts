@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { type BundleDocument, BundleError, createEnvelope } from '../../../pkg/bundle/index.ts';
-import { documentPath, sealDocument } from '../../store/directory/document-files.ts';
 import { letIntoGit, renewGitRules } from '../../store/directory/git-guard.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT, HISTORY_DOCUMENT, isDocumentName } from '../../store/documents.ts';
+import { documentPath, sealDocument } from '../../store/files/document-files.ts';
 import { findBundle } from '../../store/index.ts';
 import { mergeDocuments } from '../../store/merge-documents.ts';
 import { recordOwner } from '../../store/owner.ts';

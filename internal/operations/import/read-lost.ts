@@ -16,7 +16,7 @@ import { throughProxy } from '../../store/access.ts';
 import { attach } from '../../store/attachments.ts';
 import { addChanges } from '../../store/cluster-history.ts';
 import { readKubernetesAccess } from '../../store/directory/access-files.ts';
-import { createNodeFileSystem } from '../../store/directory/file-system.ts';
+import { createNodeFileSystem } from '../../store/files/file-system.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { LOST_ROTATION_DOCUMENT, type LostRotation, lostRotationText } from '../../store/lost-rotation.ts';
 import { holderOf, isRenewed, readClaim } from '../claim.ts';

@@ -2,7 +2,7 @@ import { basename, dirname, join, sep } from 'node:path';
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { type EncryptedFile, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { likelyContent } from '../../store/directory/encrypted-bundle.ts';
-import { isOwnFile, ownFiles } from '../../store/directory/layout.ts';
+import { isOwnFile, ownFiles } from '../../store/files/layout.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readOrigin } from '../import/origin.ts';
 import { collectFiles, withWorkTrees } from './stale-files.ts';

@@ -19,8 +19,8 @@ import {
 import { readLimited } from '../../../pkg/files/index.ts';
 import { decodeLossy, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
-import { documentPath } from '../../store/directory/document-files.ts';
-import { ownFiles } from '../../store/directory/layout.ts';
+import { documentPath } from '../../store/files/document-files.ts';
+import { ownFiles } from '../../store/files/layout.ts';
 import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { type Origin, readOrigin } from '../import/origin.ts';
 import { type EncryptedCopy, encryptedCopiesOf, isBundle } from './encrypted-copies.ts';

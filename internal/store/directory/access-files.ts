@@ -2,10 +2,10 @@ import { dirname } from 'node:path';
 import { serverOfKubeconfig } from '../../../pkg/kube/index.ts';
 import { addressOfEndpoint, contextTrusting, parseTalosconfig, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { type ClusterAccess, throughProxy } from '../access.ts';
+import type { StoreFileSystem } from '../files/file-system.ts';
+import { readTextFile } from '../files/text-file.ts';
 import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
-import type { StoreFileSystem } from './file-system.ts';
-import { readTextFile } from './text-file.ts';
 
 /**
  * The proxies and the API server in the talosconfig, and in the first of `kubeconfigs` that has this cluster.

@@ -19,9 +19,9 @@ import {
   ProcessDied,
 } from '../../../test/builders/memory-files.ts';
 import type { StoreError } from '../error.ts';
+import { copyPath } from '../files/unexported-files.ts';
 import { type EmbeddedStore, openEmbeddedStore } from './embedded-store.ts';
 import type { Processes } from './process-identity.ts';
-import { copyPath } from './unexported-files.ts';
 
 const DIRECTORY = '/cluster';
 const NOW_MS = Date.UTC(2026, 10, 29);

@@ -11,6 +11,9 @@ import { readConfirmedNodes } from '../confirmed-nodes.ts';
 import { type DocumentStore, isDocumentName } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import { readEvidence } from '../evidence.ts';
+import { createFile, ensureDirectory, removeFile } from '../files/atomic-file.ts';
+import { type BundleFiles, openBeside, readBundleFile } from '../files/bundle-files.ts';
+import { documentPath } from '../files/document-files.ts';
 import { isRecordFile, isRotationFile } from '../key-files.ts';
 import { ownerIn } from '../key-record.ts';
 import { hasMovedOn } from '../knowledge.ts';
@@ -19,9 +22,6 @@ import { unsavedSecretsIn } from '../read-export.ts';
 import { readRepairRecord } from '../repair-record.ts';
 import { readRetiredKeys } from '../retired-keys.ts';
 import { readKeptOptions } from '../source-bundle.ts';
-import { createFile, ensureDirectory, removeFile } from './atomic-file.ts';
-import { type BundleFiles, openBeside, readBundleFile } from './bundle-files.ts';
-import { documentPath } from './document-files.ts';
 
 /** See `ClusterStore.setAsideDamaged`. The encryption patch stays, because nodes use its keys. */
 export async function setAsideDamaged(

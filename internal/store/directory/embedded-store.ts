@@ -10,13 +10,8 @@ import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts'
 import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
-import { knownCas } from '../known-cas.ts';
-import { readStraysFor } from '../lost-rotation.ts';
-import { whyOutdated } from '../outdated-bundle.ts';
-import type { ClusterStore, KeptKeys } from '../store.ts';
-import { readAccess } from './access-files.ts';
-import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
-import { appendAuditEntry, parseAudit } from './audit.ts';
+import { clearTemporaries, removeFile, replaceFile } from '../files/atomic-file.ts';
+import { appendAuditEntry, parseAudit } from '../files/audit.ts';
 import {
   type BundleFiles,
   detachBundleFile,
@@ -27,14 +22,20 @@ import {
   replacedTalosCa,
   settlePreviousFiles,
   writeRecordFile,
-} from './bundle-files.ts';
+} from '../files/bundle-files.ts';
+import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from '../files/document-files.ts';
+import { createNodeFileSystem, type StoreFileSystem } from '../files/file-system.ts';
+import { credentialPath, EXPORT_MARKER } from '../files/layout.ts';
+import { readTextFile } from '../files/text-file.ts';
+import { knownCas } from '../known-cas.ts';
+import { readStraysFor } from '../lost-rotation.ts';
+import { whyOutdated } from '../outdated-bundle.ts';
+import type { ClusterStore, KeptKeys } from '../store.ts';
+import { readAccess } from './access-files.ts';
 import { setAsideDamaged } from './damaged-files.ts';
-import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
-import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { guardRecords, keepStoreOutOfGit, letIntoGit, releaseRecords, reviewGitRules } from './git-guard.ts';
 import { keptKeys } from './kept-keys.ts';
 import { writeLaterOutcomes } from './later-outcomes.ts';
-import { credentialPath, EXPORT_MARKER } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
 import { type Inspection, inspectDirectory } from './modes.ts';
 import {
@@ -48,7 +49,6 @@ import {
 import { createProcesses, type Processes } from './process-identity.ts';
 import { reseal } from './reseal.ts';
 import { findTalosconfig, type TalosconfigSearch } from './talosconfig-file.ts';
-import { readTextFile } from './text-file.ts';
 import { createWriteLock, type WriteLock } from './write-lock.ts';
 
 /** The options for opening a cluster directory. */

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { decodeLossy, type EncryptedFile, encryptedProblem, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
-import type { StoreFileSystem } from './file-system.ts';
-import { isOwnFile } from './layout.ts';
+import type { StoreFileSystem } from '../files/file-system.ts';
+import { isOwnFile } from '../files/layout.ts';
 
 /** A bundle has 4 to 10 KB, depending on its service-account key, and a talosconfig or a kubeconfig about 2 KB. */
 const BUNDLE_BYTES = { least: 3_500, most: 16_384 } as const;

@@ -18,8 +18,8 @@ import {
 } from '../../../pkg/files/index.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
+import { credentialPath, isOwnDocument, isUnexportedCopy, LAST_EXPORT, ORIGIN_NAME } from '../files/layout.ts';
 import { isKeyDocument } from '../key-files.ts';
-import { credentialPath, isOwnDocument, isUnexportedCopy, LAST_EXPORT, ORIGIN_NAME } from './layout.ts';
 import type { Inspection } from './modes.ts';
 
 /** What to keep out of git in one directory. */

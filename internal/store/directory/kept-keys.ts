@@ -7,14 +7,14 @@ import { lossOf } from '../../rotation/history/custody.ts';
 import { readBackupKeys, retireBackupKey } from '../backup-keys.ts';
 import { readBundleValues } from '../changes.ts';
 import { changedMeanwhile, documentsIn } from '../documents.ts';
+import { removeFile, replaceUserFile } from '../files/atomic-file.ts';
+import { type BundleFiles, bundlePath, openAt, previousNames } from '../files/bundle-files.ts';
+import { isEncrypted } from '../files/document-files.ts';
+import { copyPath, copyPaths, hasCopy, writeCopy } from '../files/unexported-files.ts';
 import { historyForExport } from '../outdated-bundle.ts';
 import { addRetiredKeys, bundleEncryptionKeys, DISPLACED, readRetiredKeys } from '../retired-keys.ts';
 import type { ClusterStore, KeptKeys, UnexportedCopy } from '../store.ts';
-import { removeFile, replaceUserFile } from './atomic-file.ts';
-import { type BundleFiles, bundlePath, openAt, previousNames } from './bundle-files.ts';
-import { isEncrypted } from './document-files.ts';
 import { encryptionKind, protectionOf, readLastExport, writeLastExport } from './last-export.ts';
-import { copyPath, copyPaths, hasCopy, writeCopy } from './unexported-files.ts';
 
 /** What the kept keys need from their directory. */
 export interface Keeping {

@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { type BundleDocument, encryptionOf, readersOf } from '../../../pkg/bundle/index.ts';
-import { ensureDirectory, replaceFile } from './atomic-file.ts';
-import type { BundleFiles } from './bundle-files.ts';
-import { LAST_EXPORT } from './layout.ts';
+import { ensureDirectory, replaceFile } from '../files/atomic-file.ts';
+import type { BundleFiles } from '../files/bundle-files.ts';
+import { LAST_EXPORT } from '../files/layout.ts';
 
 const ENCRYPTION_KINDS = ['plain', 'sops', 'age', 'passphrase'] as const;
 

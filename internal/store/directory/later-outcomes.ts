@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { OUTCOME_STATUS_FIELDS } from '../../../api/v1alpha1/workload-outcomes.ts';
-import { ensureDirectory, replaceFile, type WriteMeans } from './atomic-file.ts';
+import { ensureDirectory, replaceFile, type WriteMeans } from '../files/atomic-file.ts';
 
 /** The folder in `operations/` for outcomes that were judged after the rotation's command ended. It may be deleted. */
 const LATER_OUTCOMES = '.outcomes';

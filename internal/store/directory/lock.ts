@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { fromFileSystem, StoreError } from '../error.ts';
-import type { StoreFileSystem } from './file-system.ts';
+import type { StoreFileSystem } from '../files/file-system.ts';
 import type { Processes } from './process-identity.ts';
 
 /** The owner of a lock, as the lock file records it. */

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { encryptionOf } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
+import type { FileFacts, StoreFileSystem } from '../files/file-system.ts';
+import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from '../files/layout.ts';
+import { copyPaths } from '../files/unexported-files.ts';
 import { encryptedBundleAdvice } from './encrypted-bundle.ts';
-import type { FileFacts, StoreFileSystem } from './file-system.ts';
-import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from './layout.ts';
-import { copyPaths } from './unexported-files.ts';
 
 /** The directory to inspect, and the user who must own its files. */
 export interface ModeOptions {

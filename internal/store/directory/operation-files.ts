@@ -12,10 +12,10 @@ import {
 import { decodeText, parseYaml } from '../../../pkg/yaml/index.ts';
 import { isUnderWay } from '../../rotation/queue.ts';
 import { requireUnderstood, StaleOperationError, StoreError } from '../error.ts';
+import { createFile, ensureDirectory, removeFile, replaceFile, type WriteMeans } from '../files/atomic-file.ts';
+import { readingFile } from '../files/text-file.ts';
 import type { NewOperation, OperationChange } from '../store.ts';
-import { createFile, ensureDirectory, removeFile, replaceFile, type WriteMeans } from './atomic-file.ts';
 import { withLaterOutcomes } from './later-outcomes.ts';
-import { readingFile } from './text-file.ts';
 
 /** Where operations are stored, and what is needed to create one. */
 export interface OperationFiles extends WriteMeans {

@@ -12,7 +12,7 @@ import {
   ProcessDied,
 } from '../../../test/builders/memory-files.ts';
 import { aSopsUser, type SopsUser } from '../../../test/support/sops.ts';
-import { ensureDirectory, replaceFile } from './atomic-file.ts';
+import { ensureDirectory, replaceFile } from '../files/atomic-file.ts';
 import { openEmbeddedStore } from './embedded-store.ts';
 
 const [old, fresh] = [await aSopsUser(), await aSopsUser()];

@@ -1,10 +1,10 @@
 import { BundleError } from '../../../pkg/bundle/index.ts';
 import type { DocumentStore } from '../documents.ts';
 import { StoreError } from '../error.ts';
+import { type BundleFiles, resealRecordFile } from '../files/bundle-files.ts';
+import { sealedOtherwise } from '../files/document-files.ts';
 import { whyOutdated } from '../outdated-bundle.ts';
 import type { ClusterStore, KeptKeys } from '../store.ts';
-import { type BundleFiles, resealRecordFile } from './bundle-files.ts';
-import { sealedOtherwise } from './document-files.ts';
 import { isUnknownBundle } from './kept-keys.ts';
 import { resealReplacedBundles } from './reseal-bundles.ts';
 

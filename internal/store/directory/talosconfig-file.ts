@@ -8,9 +8,9 @@ import {
 } from '../../../pkg/talos/index.ts';
 import { editYaml, listAt, parseYaml, stringAt } from '../../../pkg/yaml/index.ts';
 import { StoreError } from '../error.ts';
-import type { StoreFileSystem } from './file-system.ts';
-import { credentialPath } from './layout.ts';
-import { readingFile, readTextFile } from './text-file.ts';
+import type { StoreFileSystem } from '../files/file-system.ts';
+import { credentialPath } from '../files/layout.ts';
+import { readingFile, readTextFile } from '../files/text-file.ts';
 
 /** Where to look for the talosconfig of a cluster directory. */
 export interface TalosconfigSearch {

@@ -1,5 +1,5 @@
 import type { ConfigMapObject, KubeClient } from '../../../pkg/kube/index.ts';
-import { parseAudit } from '../directory/audit.ts';
+import { parseAudit } from '../files/audit.ts';
 import type { ClusterStore } from '../store.ts';
 import { CONFIG_MAP, labelsFor, type ObjectName, objectsOf, retryOnConflict, selectorOf } from './objects.ts';
 

@@ -3,8 +3,8 @@ import { basename, dirname, join } from 'node:path';
 import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
-import { type BundleCache, type BundleFiles, readBundleFile } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
+import { type BundleCache, type BundleFiles, readBundleFile } from '../files/bundle-files.ts';
 import { BUNDLE_FILE, isBundleFile } from '../key-files.ts';
 import { getCluster } from './clusters.ts';
 import { checkStored, fileSecrets, type SecretObject } from './file-secrets.ts';
@@ -20,9 +20,7 @@ export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Pr
 
 /** The bundle Secret together with its recovery copy. The bundle Secret is never created or deleted here. */
 export interface BundleSecret {
-  /**
-   * Presents the Secret's entries as files, so that the cluster directory's code for bundles and records can be reused.
-   */
+  /** Presents the Secret's entries as files, for the code that both stores share. */
   readonly transact: BundleTransaction;
   /** The bundle as it was last read. Makes a call only if it has not been read since the last write. */
   lastBundle(): Promise<BundleDocument>;

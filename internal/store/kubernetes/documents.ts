@@ -1,6 +1,6 @@
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { createDocumentFiles } from '../directory/document-files.ts';
 import { checkDocumentName, type DocumentStore, RECORD_DOCUMENTS } from '../documents.ts';
+import { createDocumentFiles } from '../files/document-files.ts';
 import type { BundleTransaction } from './bundle-secret.ts';
 import { fileSecrets } from './file-secrets.ts';
 import type { ObjectName } from './objects.ts';

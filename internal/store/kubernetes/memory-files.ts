@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { StoreFileSystem } from '../directory/file-system.ts';
+import type { StoreFileSystem } from '../files/file-system.ts';
 
 /** A file system over a map from paths to contents. Directories are implicit. */
 export function memoryFiles(contents: Map<string, Uint8Array>): StoreFileSystem {

@@ -6,6 +6,7 @@ import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/
 import { type ClusterAccess, throughProxy } from '../access.ts';
 import { openArchive, revokeArchive } from '../archive.ts';
 import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
+import { StoreError } from '../error.ts';
 import {
   detachBundleFile,
   readBundleFile,
@@ -15,8 +16,7 @@ import {
   replacedTalosCa,
   settlePreviousFiles,
   writeRecordFile,
-} from '../directory/bundle-files.ts';
-import { StoreError } from '../error.ts';
+} from '../files/bundle-files.ts';
 import { isRecordFile } from '../key-files.ts';
 import { readOwnerSteps } from '../owner-steps.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';

@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import type { StoreFileSystem } from '../../../internal/store/directory/file-system.ts';
+import type { StoreFileSystem } from '../../../internal/store/files/file-system.ts';
 import { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from '../../../internal/store/index.ts';
 import { type BundleDocument, openBundle } from '../../../pkg/bundle/index.ts';
 
