@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runDemo } from '../../internal/lab/demo/demo.ts';
-import { demoSummary } from '../../internal/lab/demo/summary.ts';
-import { runUiDemo } from '../../internal/lab/demo/ui-demo.ts';
+import { runDemo } from '../../internal/demo/demo.ts';
+import { demoSummary } from '../../internal/demo/summary.ts';
+import { runUiDemo } from '../../internal/demo/ui-demo.ts';
 import { LabError } from '../../internal/lab/index.ts';
 
 // `npm run demo`: see docs/reference/lab.md.

@@ -80,18 +80,6 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'jsonpath-plus',
     'yaml',
   ],
-  // The demo prints progress as the CLI does, and tries the old secrets as the lane does.
-  'internal/lab/demo': [
-    'internal/lab',
-    'internal/lane',
-    'internal/cli/output.ts',
-    'internal/cli/progress',
-    'internal/simulator',
-    'internal/store',
-    'api',
-    'pkg',
-    'yaml',
-  ],
   // `internal/lane` verifies a rotation from outside: it starts `ichor`, and shares only public code with it.
   'internal/lane': ['internal/lane', 'api', 'pkg'],
   'internal/cli': [
@@ -104,6 +92,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'yaml',
   ],
   'internal/cli/commands/lab': ['internal', 'api', 'pkg', 'commander', 'yaml'],
+  'internal/demo': ['internal', 'api', 'pkg', 'yaml'],
   ui: [
     'ui',
     'vite',

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { TARGETS } from '../../api/v1alpha1/index.ts';
-import { prepareProofs } from '../../internal/lab/demo/proofs.ts';
+import { prepareProofs } from '../../internal/demo/proofs.ts';
 import { startLab } from '../../internal/lab/lab.ts';
 import { openBundle } from '../../pkg/bundle/index.ts';
 import { folderOf } from '../support/folder.ts';

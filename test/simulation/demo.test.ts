@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
-import { runDemo } from '../../internal/lab/demo/demo.ts';
-import { demoSummary } from '../../internal/lab/demo/summary.ts';
+import { runDemo } from '../../internal/demo/demo.ts';
+import { demoSummary } from '../../internal/demo/summary.ts';
 
 describe('the demo', () => {
   it('replaces all nine secrets through a controller that is killed once, without a failed request', async () => {

@@ -1,5 +1,5 @@
 // Tests on real clusters use the same traffic generator as the demo.
-export * from '../../internal/lab/demo/traffic.ts';
+export * from '../../internal/demo/traffic.ts';
 
 /**
  * The timeout for one client attempt in the test suites, in milliseconds. It is long because two clusters share the

@@ -1,13 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HANDOFF_ANNOTATION, handoffToken } from '../../../api/v1alpha1/index.ts';
+import { HANDOFF_ANNOTATION, handoffToken } from '../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   type OperationResourceStatus,
   TALOS_OPERATION,
-} from '../../../api/v1alpha1/resources/index.ts';
-import type { KubeClient } from '../../../pkg/kube/index.ts';
+} from '../../api/v1alpha1/resources/index.ts';
+import type { KubeClient } from '../../pkg/kube/index.ts';
+import type { Lab } from '../lab/lab.ts';
+import { LabError } from '../lab/lab-error.ts';
 import {
   clusterLease,
   collectionPath,
@@ -15,10 +17,8 @@ import {
   objectsOf,
   SECRET,
   type SecretObject,
-} from '../../store/kubernetes/index.ts';
-import { parseOperation } from '../../store/kubernetes/operations.ts';
-import type { Lab } from '../lab.ts';
-import { LabError } from '../lab-error.ts';
+} from '../store/kubernetes/index.ts';
+import { parseOperation } from '../store/kubernetes/operations.ts';
 import type { Narrator } from './narrator.ts';
 
 /** How long the Lease of the killed controller lasts. */

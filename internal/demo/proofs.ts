@@ -1,14 +1,14 @@
-import type { Target } from '../../../api/v1alpha1/index.ts';
-import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import type { ConfigMapObject } from '../../../pkg/kube/index.ts';
-import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
-import { createChecks } from '../../lane/checks.ts';
-import { type Connections, createConnections } from '../../lane/connections.ts';
-import type { Machine, Readings } from '../../lane/readings.ts';
-import { watchOldSecrets } from '../../lane/steps/old-secrets.ts';
-import { trySecrets } from '../../lane/try-secrets.ts';
-import type { MachineStatus } from '../status.ts';
+import type { Target } from '../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../pkg/bundle/index.ts';
+import { createSystemClock } from '../../pkg/clock/index.ts';
+import type { ConfigMapObject } from '../../pkg/kube/index.ts';
+import { issueLeaf, talosAdminProfile } from '../../pkg/pki/index.ts';
+import type { MachineStatus } from '../lab/status.ts';
+import { createChecks } from '../lane/checks.ts';
+import { type Connections, createConnections } from '../lane/connections.ts';
+import type { Machine, Readings } from '../lane/readings.ts';
+import { watchOldSecrets } from '../lane/steps/old-secrets.ts';
+import { trySecrets } from '../lane/try-secrets.ts';
 
 /** Whether one secret was replaced. */
 export interface Proof {

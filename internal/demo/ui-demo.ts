@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { shellQuote } from '../../../pkg/files/index.ts';
-import { openLab } from '../run-lab.ts';
+import { shellQuote } from '../../pkg/files/index.ts';
+import { openLab } from '../lab/run-lab.ts';
 import type { DemoOptions } from './demo.ts';
 
 /** Runs a temporary lab with the controller, and prints the link to its web UI. Resolves when the signal aborts. */

@@ -1,8 +1,8 @@
-import type { OperationStage, OperationStatus, Reason } from '../../../api/v1alpha1/index.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { createOutput } from '../../cli/output.ts';
-import { createStepPrinter } from '../../cli/progress/steps.ts';
-import type { World } from '../../simulator/index.ts';
+import type { OperationStage, OperationStatus, Reason } from '../../api/v1alpha1/index.ts';
+import { createSystemClock } from '../../pkg/clock/index.ts';
+import { createOutput } from '../cli/output.ts';
+import { createStepPrinter } from '../cli/progress/steps.ts';
+import type { World } from '../simulator/index.ts';
 
 /** Prints the progress of an operation, and points out what changes in the two clusters. */
 export interface Narrator {
