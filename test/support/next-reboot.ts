@@ -9,7 +9,7 @@ const PLANES = ['cp1', 'cp2', 'cp3'];
 export async function decideReboot(
   client: KubeClient,
   node: string,
-  { status = {}, spec = {}, metadata = {}, cordon = {} } = {},
+  { status = {}, spec = {}, metadata = {}, cordon = {}, sleptMs = 0 } = {},
 ) {
   const isCordoned = status.etcdDraining === node;
   const cache = { comebacks: new Map(), volumes: new Map(), evictable: new Set<string>() };
@@ -34,6 +34,7 @@ export async function decideReboot(
   const reboot = { workloads: { known: true, value: workloads } };
   return decide({
     ...rest,
+    aheadMs: sleptMs,
     reboot,
     operation: { ...operation, metadata: { ...operation.metadata, ...metadata }, spec: { ...operation.spec, ...spec } },
   });

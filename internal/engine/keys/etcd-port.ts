@@ -1,6 +1,7 @@
 import { type EtcdClient, EtcdError } from '../../../pkg/etcd/index.ts';
 import { etcdClientProfile } from '../../../pkg/pki/index.ts';
 import { isLeader } from '../../rotation/context.ts';
+import { wallTime } from '../../rotation/wall-time.ts';
 import { authoritiesOf, type IssueLeaf } from '../identities.ts';
 import { locate } from '../observe/refusals.ts';
 import type { Scanner } from './scan.ts';
@@ -20,7 +21,7 @@ export async function openEtcd({ session, context, ports, identities }: EtcdDial
   let why = '';
   // While its CA is rotated too, etcd accepts the new one, the old one or both.
   for (const ca of [state.record?.targets.etcd, state.bundle.etcd].filter((each) => each !== undefined)) {
-    const credentials = await identities.issue(ca, etcdClientProfile({ now: context.observation.now }));
+    const credentials = await identities.issue(ca, etcdClientProfile({ now: wallTime(context.observation) }));
     try {
       return await session.connections.etcd({ host, trust, credentials });
     } catch (error) {

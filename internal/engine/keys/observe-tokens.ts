@@ -22,6 +22,7 @@ import { Survey, type SurveyQuery } from '../workloads/survey.ts';
 
 interface OldTokenOptions {
   readonly now?: number;
+  readonly aheadMs?: number | undefined;
   readonly requests?: RestartRequests;
   readonly survey?: Survey;
   readonly planes?: SurveyQuery['planes'];
@@ -39,7 +40,7 @@ export async function readOldTokens(
   client: KubeClient,
   operation: TalosOperation,
   old: ServiceAccountKey,
-  { now = 0, requests = new Map(), next, survey = new Survey(), planes }: OldTokenOptions = {},
+  { now = 0, aheadMs, requests = new Map(), next, survey = new Survey(), planes }: OldTokenOptions = {},
 ): Promise<OldTokens> {
   const { metadata, spec, status } = operation;
   const { signingSince, convergedAt } = status.keyRotation ?? {};
@@ -73,6 +74,7 @@ export async function readOldTokens(
   const query = {
     policy,
     now,
+    aheadMs,
     changedAt,
     requests,
     excluded: spec.excludeNodes,

@@ -53,6 +53,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
       ? await viaAny({ session, ask: machines }, (client) =>
           readOldTokens(client, withValidExclusions(operation, machines), bundle.serviceAccount, {
             now: base.observation.now,
+            aheadMs: base.observation.aheadMs,
             requests: session.restarts,
             survey: surveyOf(session),
             planes: machines,

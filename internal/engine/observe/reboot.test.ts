@@ -69,6 +69,14 @@ describe('replicas that share a node', () => {
     expect((await inDrain(parts, parts, { spec })).effect).toEqual({ kind: 'drain', machine: 'cp1' });
   });
 
+  it('wait no longer for a starting pod because the host has slept', async () => {
+    const client = clientOf(db('R1 s2'));
+    const { mark } = await decideReboot(client, 'cp1');
+    const status = { ...mark, drainPodsLeft: 0 };
+
+    expect(stepOf(await decideReboot(client, 'cp1', { status, sleptMs: 3_600_000 }))).toBe('drain');
+  });
+
   it('leave before their primary', async () => {
     expect((await inDrain([db('R1 R1 R2', POSTGRES), PRIMARY])).effect.spare).toEqual(['default/db-0']);
   });

@@ -7,6 +7,7 @@ import { drainsNodes } from '../../rotation/drain/policy.ts';
 import { rebootsNext } from '../../rotation/reboot/clearance.ts';
 import type { RebootObservation, RebootWorkloads } from '../../rotation/reboot/model.ts';
 import { awaitsWorkloads } from '../../rotation/reboot/readiness.ts';
+import { wallTime } from '../../rotation/wall-time.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
 import { lastStopped } from '../workloads/last-stopped.ts';
 import { readStorageReports } from '../workloads/reporters.ts';
@@ -46,8 +47,8 @@ async function readReboot(input: ObserveInput, { observation, aheadMs }: Observe
   const offsets = ask.map((each) => (each.node.known && each.node.value?.clockAheadMs) || 0);
   const options = {
     spec: operation.spec,
-    now,
-    clockAheadMs: aheadMs + Math.min(0, ...offsets),
+    now: wallTime({ now, aheadMs }),
+    clockAheadMs: Math.min(0, aheadMs) + Math.min(0, ...offsets),
     cache: cacheOf(input),
     asksEveryPod: isCareful,
     isOnlyNode: machines.length === 1,

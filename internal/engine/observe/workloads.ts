@@ -81,11 +81,12 @@ export async function readStaleWorkloads(
   }
   const changedAt = (namespace: string): number => trustedSince(query, namespace);
   const { restartWorkloads: policy, excludeNodes: excluded, skipWorkloads: skipped } = query.operation.spec;
-  const skewMs = query.aheadMs + CLOCKS_APART_MS;
+  const { operation, now, aheadMs } = query;
+  const skewMs = aheadMs + CLOCKS_APART_MS;
   const stopped = lastStopped(query.operation, requests);
   return readRollouts(
     client,
-    { policy, now: query.now, changedAt, requests, excluded, skipped, stopped, skewMs, operation: query.operation },
+    { policy, now, aheadMs, changedAt, requests, excluded, skipped, stopped, skewMs, operation },
     scan.entries,
   );
 }

@@ -88,6 +88,13 @@ async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status =
   return found.restart ? 'wait' : found.evict ? `evict ${found.evict.name}` : 'rollout';
 }
 
+it('measures the age of a pod by the wall clock after the host has slept', async () => {
+  const pods = ['ready', 'crashing 3000'];
+
+  expect(await read(pods, { aheadMs: 3_010_000 })).toBe('wait');
+  expect(await read(pods, { aheadMs: 3_600_000 })).toMatch(/^held: its pod crashing-1/);
+});
+
 describe('a healthy workload that needs a restart', () => {
   it.each([
     ['a ReadWriteOnce volume', { pod: claim('once') }],

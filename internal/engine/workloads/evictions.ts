@@ -66,9 +66,12 @@ function heldBefore(heldBy: string | undefined): EvictionProgress | undefined {
  * Returns a message if a workload still lacks pods after its controller has had time to create them. The pods are
  * counted because only a Deployment reports that it cannot create one.
  */
-function whyMissing({ name, object, now, changedAt }: Subject, pods: readonly WorkloadPod[]): string | undefined {
+function whyMissing(
+  { name, object, operationNow, changedAt }: Subject,
+  pods: readonly WorkloadPod[],
+): string | undefined {
   const wanted = wantedPods(name.kind, object);
-  return pods.length < wanted && now - changedAt >= CREATION_MS
+  return pods.length < wanted && operationNow - changedAt >= CREATION_MS
     ? `it has only ${pods.length} of ${wanted} pods`
     : undefined;
 }
@@ -130,14 +133,14 @@ export async function nextRestartStep(
   request: RestartRequest,
   skewMs: number | undefined,
 ): Promise<EvictionProgress | 'replaced'> {
-  const { client, name, object, now, changedAt } = subject;
+  const { client, name, object, now, operationNow, changedAt } = subject;
   const pods = await listWorkloadPods(client, name, object);
   const old = pods.filter(({ uid }) => request.pods.has(uid));
   const since = request.evictedAt ?? request.at;
   const ready = pods.filter(({ isReady }) => isReady).length;
   const wanted = Math.min(request.ready ?? 0, wantedPods(name.kind, object));
   if (ready < wanted) {
-    const heldBy = mayHaveStalled(since, now) ? whyReplacementFails(object, pods, request, now) : undefined;
+    const heldBy = mayHaveStalled(since, operationNow) ? whyReplacementFails(object, pods, request, now) : undefined;
     return heldBy
       ? { heldBy, stalled: 'by-restart' }
       : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };

@@ -10,7 +10,7 @@ it.each([[[BROKEN]], [[]]])(
   'advises skipping only the workload that has not come back (also held: %j)',
   async (held) => {
     const client = { request: async ({ path }) => (path.endsWith('/broken') ? aWorkload('broken') : { items: [] }) };
-    const turn = await turnAfter(client, { owner: BROKEN.owner, at: NOW }, NOW + 600_000, false);
+    const turn = await turnAfter(client, { owner: BROKEN.owner, at: NOW }, { now: NOW + 600_000 }, false);
 
     const [, skip] = forHeldWorkloads({ observation: anObservation() }, [
       ...held,

@@ -1,5 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isKubeError, type KubeClient, listWorkloadPods, readWorkload, wantedPods } from '../../../pkg/kube/index.ts';
+import { type OperationMoment, wallTime } from '../../rotation/wall-time.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
 import { declaredBy } from './facts.ts';
 import { parseOwner } from './owner.ts';
@@ -32,9 +33,10 @@ export function lastStopped({ spec, status }: TalosOperation, requests: RestartR
 export async function turnAfter(
   client: KubeClient,
   { owner, at }: Stopped,
-  now: number,
+  moment: OperationMoment,
   isRestarting: boolean,
 ): Promise<Pick<EvictionProgress, 'heldBy' | 'waitsFor'>> {
+  const { now } = moment;
   if (isRestarting && now - at < RETURN_MS) return { waitsFor: owner };
   const name = parseOwner(owner);
   const object = await readWorkload(client, name).catch((error: unknown) => {
@@ -43,7 +45,7 @@ export async function turnAfter(
   if (object === undefined || wantedPods(name.kind, object) === 0 || declaredBy(object).isSkipped) return {};
   const pods = await listWorkloadPods(client, name, object);
   if (!isRestarting && pods.some(({ isReady }) => isReady)) return {};
-  const cause = whyStalled(object, pods, now);
+  const cause = whyStalled(object, pods, wallTime(moment));
   if (cause === undefined && now - at < RETURN_MS) return { waitsFor: owner };
   return { waitsFor: owner, heldBy: `${owner} has not come back${cause ? `: ${cause}` : ''}` };
 }

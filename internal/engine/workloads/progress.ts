@@ -36,7 +36,7 @@ export async function progressOf(
   { excluded, skewMs }: ProgressQuery,
   request: RestartRequest | undefined,
 ): Promise<Rollout> {
-  const { client, name, object, now, changedAt } = subject;
+  const { client, name, object, operationNow: now, changedAt } = subject;
   if (request?.ready !== undefined) return nextRestartStep(subject, request, skewMs);
   const annotated = restartAskedAt(object);
   const since = isRestartAfter(annotated, changedAt) ? annotated : undefined;
@@ -53,7 +53,7 @@ export async function progressOf(
   const heldBy = whyStalled(
     object,
     pods.filter(({ node = '' }) => !excluded?.includes(node)),
-    now,
+    subject.now,
   );
   return heldBy === undefined ? progress : { heldBy, stalled: 'by-restart' };
 }

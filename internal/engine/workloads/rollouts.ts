@@ -14,6 +14,7 @@ import {
 } from '../../../pkg/kube/index.ts';
 import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
+import { type OperationMoment, wallTime } from '../../rotation/wall-time.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
 import { declaredBy } from './facts.ts';
@@ -33,9 +34,8 @@ export interface Entry {
 }
 
 /** The input for reading workloads' rollouts. Times are on the operation's clock, in ms since the epoch. */
-export interface RolloutQuery extends ProgressQuery {
+export interface RolloutQuery extends ProgressQuery, OperationMoment {
   readonly policy: OperationSpec['restartWorkloads'];
-  readonly now: number;
   /** The time from which new pods in a namespace get the new CA, or a token of the new service-account key. */
   readonly changedAt: (namespace: string) => number;
   readonly requests: RestartRequests;
@@ -97,14 +97,14 @@ export async function restartsWithoutOutage(client: KubeClient, query: RolloutQu
 /** Lets a workload go down only after the last one is back. A failed application does not hold a system workload. */
 async function inTurn(
   client: KubeClient,
-  { stopped, now }: RolloutQuery,
+  { stopped, now, aheadMs }: RolloutQuery,
   selected: readonly Entry[],
   { owner, system }: StaleWorkload,
   rollout: Rollout,
 ): Promise<Rollout> {
   if (rollout === 'replaced' || !rollout.goesDown || stopped === undefined || stopped.owner === owner) return rollout;
   const other = selected.find(({ workload }) => workload.owner === stopped.owner)?.rollout;
-  const turn = await turnAfter(client, stopped, now, other !== 'replaced' && other?.restart !== undefined);
+  const turn = await turnAfter(client, stopped, { now, aheadMs }, other !== 'replaced' && other?.restart !== undefined);
   // Without `goesDown`, the failed workload stays on record.
   return { ...rollout, ...(system !== undefined && turn.heldBy !== undefined ? { goesDown: false } : turn) };
 }
@@ -183,7 +183,8 @@ async function readRollout(
     placement,
     name,
     object,
-    now,
+    now: wallTime(query),
+    operationNow: now,
     leavesUnready,
     operation,
     changedAt: query.changedAt(name.namespace),
@@ -200,7 +201,7 @@ async function withChecks(
   subject: Subject,
   request: RestartRequest | undefined,
 ): Promise<Rollout> {
-  const { name, now } = subject;
+  const { name, operationNow: now } = subject;
   const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
   const heldBy = heldByBudget(covering.filter(({ strict }) => strict === undefined));
   if (progress !== 'replaced' && (progress.restart || progress.heldBy)) return { ...progress, ...budgets };

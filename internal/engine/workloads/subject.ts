@@ -25,7 +25,10 @@ export interface Subject {
   readonly placement: Placement;
   readonly name: WorkloadName;
   readonly object: WorkloadObject;
+  /** By the wall clock, which dates pods. */
   readonly now: number;
+  /** By the operation's clock, which dates `changedAt` and Ichor's requests. */
+  readonly operationNow: number;
   /** The time from which new pods get the new CA, or a token of the new service-account key. */
   readonly changedAt: number;
   /** Whether a workload without a ready pod is left alone. Otherwise its pods are evicted, and not waited for. */

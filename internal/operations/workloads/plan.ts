@@ -133,6 +133,7 @@ async function inspect(
     client,
     placement: createPlacement(client),
     now,
+    operationNow: now,
     operation,
     leavesUnready,
     changedAt: Number.POSITIVE_INFINITY,

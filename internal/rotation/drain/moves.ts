@@ -1,6 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { StatusPatch } from '../decision.ts';
+import { wallTime } from '../wall-time.ts';
 import type { DrainedPod, Outage } from './model.ts';
 import { majorityOf } from './replicas.ts';
 import { wayOf } from './ways.ts';
@@ -93,7 +94,7 @@ function turnOf({ status, observation }: Context, pods: readonly DrainedPod[], d
   const size = Math.max(replicas.size, status.readyBefore?.find((each) => each.owner === owner)?.ready ?? 0);
   if (replicas.ready - ready.length >= majorityOf(size)) return { going: pods };
   const awaited = down.filter((each) => each.owner === owner && each.state !== 'unplaced');
-  const isStarting = observation.now - (replicas.startingSince ?? 0) < 2 * startMs + START_MARGIN_MS;
+  const isStarting = wallTime(observation) - (replicas.startingSince ?? 0) < 2 * startMs + START_MARGIN_MS;
   return awaited.length > 0 || isStarting ? { going: [], awaited } : { going: [first] };
 }
 

@@ -3,7 +3,7 @@ import type { Decision } from '../decision.ts';
 import { act, blockedBy } from '../decision.ts';
 import { someNames } from '../names.ts';
 import { forHeldWorkloads } from '../remedies/workloads.ts';
-import { wallDate } from '../wall-time.ts';
+import { wallDate, wallTime } from '../wall-time.ts';
 import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
 import { shownName } from '../workloads/names.ts';
 import { leftRecord, withRecords } from '../workloads/records.ts';
@@ -31,7 +31,7 @@ const STARTUP_MS = 300_000;
 /** Whether some of a workload's pods have been unready since before the rotation, so that no rollout will finish. */
 export function hasBrokenPods({ observation, shared }: KeyContext, { unready }: TokenHolder): boolean {
   const { tokenWaitLimitMs = STARTUP_MS } = shared.settings;
-  return unready !== undefined && observation.now - unready.since >= tokenWaitLimitMs;
+  return unready !== undefined && wallTime(observation) - unready.since >= tokenWaitLimitMs;
 }
 
 /**

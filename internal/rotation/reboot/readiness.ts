@@ -5,6 +5,7 @@ import { awaitsOldPods, hasOnlyOldPods } from '../drain/progress.ts';
 import { notBack } from '../drain/workloads.ts';
 import { unreadable, waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
+import { wallTime } from '../wall-time.ts';
 import { isSkippedBy } from '../workloads/names.ts';
 import { withRecords } from '../workloads/records.ts';
 import { isUrgent } from '../workloads/restart.ts';
@@ -54,11 +55,11 @@ function isLeftToDrain({ status }: Context, pods: RebootWorkloads['pods'], outag
 
 /** Gives pods that have only just become unready a moment, so that they are not taken for unhealthy ones. */
 export function lapsesPassed(context: Context, checkedSince: string): Decision | undefined {
-  const { now, machines } = context.observation;
+  const { machines } = context.observation;
   if (machines.length === 1 && context.status.etcdRebootEndedAt !== undefined) return undefined;
   if (elapsedSince(context, checkedSince) >= LAPSE_MS) return undefined;
   const { lapses = [] } = workloadsOf(context.observation);
-  const pods = lapses.filter(({ since }) => now - since < LAPSE_MS).map(({ pod }) => pod);
+  const pods = lapses.filter(({ since }) => wallTime(context.observation) - since < LAPSE_MS).map(({ pod }) => pod);
   const message = `waiting for pods that were ready a moment ago: ${someNames(pods)}`;
   return pods.length === 0 ? undefined : waitFor({ reason: 'DrainingControlPlane', message });
 }

@@ -4,6 +4,7 @@ import { type Decision, SETTLE_RECHECK_MS, updateStatus } from '../decision.ts';
 import { waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { fix, resumeWith } from '../remedies/remedy.ts';
+import { wallTime } from '../wall-time.ts';
 import { stepClause, stepOf } from '../workloads/steps.ts';
 import type { StorageReading } from './model.ts';
 
@@ -58,7 +59,7 @@ export function storageRecovered(context: Context, next: NextReboot): Decision |
 
   const silent = systems.find((system) => system.cutOff !== undefined && next.reports?.includes(reportOf(system)));
   if (silent !== undefined) return wait(cutOffText(silent), ['all'], silent.checkedAt === undefined ? 0 : PROOF_MS);
-  const starting = systems.find(({ reportingSince = 0 }) => observation.now - reportingSince < NOTICE_MS);
+  const starting = systems.find(({ reportingSince = 0 }) => wallTime(observation) - reportingSince < NOTICE_MS);
   if (starting !== undefined) return wait(`the operator of ${starting.name} is still starting`, ['all']);
   const worse = newFaults(faults, tolerated, observation.operation.spec);
   const [texts, names] = [worse.map(({ text }) => text), worse.map(({ name }) => name)];
