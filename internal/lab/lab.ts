@@ -191,7 +191,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
       machines: world.machines().map((machine) => machineStatus(world, machine, faults.inForce)),
       etcdAlarms: [...world.etcd.alarms],
       faults: [...faults.inForce],
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
     }),
     reboot(name) {
       const machine = machineNamed(world, name);
@@ -257,4 +257,13 @@ function once(act: () => void): () => void {
 function attributed(world: World, what: string): [machine: string, line: string] {
   const [first = '', ...rest] = what.split(' ');
   return world.find(first) === undefined ? ['cluster', what] : [first, rest.join(' ')];
+}
+
+/** The memory of this process. Linux without /proc reports only its peak. */
+function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return process.resourceUsage().maxRSS * 1024;
+  }
 }
