@@ -90,7 +90,12 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
   },
   { name: 'enumeration', include: [ENUMERATION], globalSetup: ['./test/simulation/enumeration-beside.ts'] },
   { name: 'integration', include: ['test/{tools,integration}/**/*.test.ts'], exclude: REAL, ...ONE_AT_A_TIME },
-  { name: 'nightly', include: ['test/{conformance,talos,e2e}/**/*.test.ts'], exclude: [MATRIX, ...VM], ...ONE_AT_A_TIME },
+  {
+    name: 'nightly',
+    include: ['test/{conformance,talos,e2e}/**/*.test.ts'],
+    exclude: [MATRIX, ...VM],
+    ...ONE_AT_A_TIME,
+  },
   { name: 'matrix', include: [MATRIX], ...ONE_AT_A_TIME },
   { name: 'vm', include: VM, ...ONE_AT_A_TIME },
 ];
