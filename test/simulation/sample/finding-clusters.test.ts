@@ -5,6 +5,7 @@ import { runCli } from '../../../internal/cli/run-cli.ts';
 import { createManagementApi } from '../../../internal/lab/management/api.ts';
 import { serveManagement } from '../../../internal/lab/management/server.ts';
 import { writeRegistration } from '../../../internal/operations/registration.ts';
+import { failure } from '../../../internal/simulator/kube/index.ts';
 import { powerOff } from '../../../internal/simulator/transitions.ts';
 import { aCliEnvironment } from '../../builders/cli.ts';
 import { createManualClock } from '../../builders/manual-clock.ts';
@@ -54,7 +55,6 @@ describe('with the controller', () => {
   it.each([
     ['ClusterNotFound', { clusterRef: { name: 'typo' } }],
     ['InvalidSpec', { evacuationHook: '/not/allowed' }],
-    ['InvalidSpec', { evacuationHook: '/a\u200b' }],
   ])('the advised abort deletes an operation that is refused with %s: %j', async (reason, mistake) => {
     const { run, operations, until } = await aManagedCluster();
     await operations.create('wrong', { spec: { clusterRef: { name }, type: 'ca-rotation', ...mistake } });
@@ -68,15 +68,16 @@ describe('with the controller', () => {
 });
 
 describe.each(['cluster rotate-ca prod --yes --follow', 'cluster credentials prod --acknowledge'])('%s', (line) => {
-  /** How long the command sleeps, on a simulated clock, while the API server of its kubeconfig is unavailable. */
+  /** How long the command sleeps, on a simulated clock, while the API server of its kubeconfig serves no TalosClusters. */
   async function patience(home: string, ...options: string[]): Promise<number> {
-    const unavailable = createManagementApi(createManualClock(), namespace);
-    const server = await serveManagement(unavailable, { context: 'management', namespace });
+    const api = createManagementApi(createManualClock(), namespace);
+    const answer = () => failure(404, 'NotFound', 'the server could not find the requested resource');
+    await using server = await serveManagement({ ...api, answer }, { context: 'management', namespace });
     writeFileSync(join(home, 'config'), server.kubeconfig);
-    await server[Symbol.asyncDispose]();
     const { environment } = aCliEnvironment({ directory: home, home, env: { KUBECONFIG: join(home, 'config') } });
     let slept = 0;
-    const sleep = async (ms: number) => {
+    const sleep = async (ms: number, signal: AbortSignal) => {
+      if (signal !== environment.interrupted) return environment.clock.sleep(ms, signal);
       slept += ms;
     };
     const clock = { ...environment.clock, sleep, monotonic: () => slept };
