@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { openTerminal, ROOT } from '../manual/terminal.ts';
+import { openTerminal, ROOT } from '../../manual/terminal.ts';
 
 const SMALL_LAB = '--control-planes 1 --workers 0 --boot-seconds 0.5';
 
