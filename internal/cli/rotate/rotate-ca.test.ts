@@ -138,9 +138,10 @@ describe('ichor cluster rotate-ca', () => {
     const { run } = await aCluster(folder);
     writeFileSync(join(folder.path, 'imported-from.json'), '{"kind": "terraform"}');
     const rotate = [...ROTATE, '--k8s-endpoint', ONE_ADDRESS];
+    using elsewhere = aFolder();
     const paste = async ({ stdout, stderr }: CliRun, command: string): Promise<void> => {
       const [, line = ''] = new RegExp(`(?: {2}|: )ichor (${command} .*)`).exec(stdout + stderr) ?? [];
-      const pasted = await run(line.split(' '), { directory: '/nowhere' });
+      const pasted = await run(line.split(' '), { directory: elsewhere.path });
       assert.equal(pasted.code, 0, `${command}: ${line}\n${pasted.stderr}`);
     };
 

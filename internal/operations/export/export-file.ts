@@ -71,6 +71,8 @@ async function riskFromGit(path: string): Promise<string | undefined> {
 }
 
 async function isInOtherWorkTree(path: string, directory: string | undefined): Promise<boolean> {
-  const top = await gitTopOf(await realpath(dirname(path)));
-  return top !== undefined && (directory === undefined || top !== (await gitTopOf(await realpath(directory))));
+  // A TalosCluster's directory of credentials may not exist.
+  const topOf = (folder: string): Promise<string | undefined> => realpath(folder).then(gitTopOf, () => undefined);
+  const top = await topOf(dirname(path));
+  return top !== undefined && (directory === undefined || top !== (await topOf(directory)));
 }
