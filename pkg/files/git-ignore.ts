@@ -1,5 +1,5 @@
 import { appendFile, lstat, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, matchesGlob } from 'node:path';
 import { gitPattern, trackedByGit, workTreeOf } from './git.ts';
 import { makeFolder } from './make-folder.ts';
 
@@ -104,8 +104,8 @@ export async function revealOwnIgnoreFile(directory: string): Promise<void> {
   const revealed = local.text.replace(SELF_RULE, '').replace(SELF_RULE.replace('\n', '\r\n'), '');
   const staysHidden = shared !== undefined && shared.prefix !== '' && revealed !== local.text;
   if (local.state !== 'ours' || staysHidden || !(await isEditable(files))) return;
-  // Until the file is committed, `git clean` removes it. Its rules must outlast that.
-  if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, addedPatterns(local))]);
+  // Until the file is committed, `git clean` removes it. The rules for keys must outlast that.
+  if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, await keyPatterns(local))]);
   await rewrite(local, revealed);
 }
 
@@ -154,6 +154,19 @@ function splitAtHeader(text: string): [before: string, added: string] {
 function addedPatterns({ text }: RuleFile): string[] {
   const [, added] = splitAtHeader(text);
   return added.split(/\r?\n/).flatMap((line) => (line.startsWith('/') ? [line.slice(1)] : []));
+}
+
+/** The owner may have appended rules too, so this takes only those that match a private file beside the `.gitignore`. */
+async function keyPatterns(local: RuleFile): Promise<string[]> {
+  const folder = dirname(local.path);
+  const names: string[] = [];
+  for (const name of await readdir(folder)) {
+    const facts = await lstat(join(folder, name)).catch(() => undefined);
+    if (name !== '.gitignore' && facts?.isFile() && (facts.mode & 0o077) === 0) names.push(name);
+  }
+  return addedPatterns(local).filter((pattern) =>
+    names.some((name) => pattern === gitPattern(name) || matchesGlob(name, pattern)),
+  );
 }
 
 function rulesFor(prefix: string, patterns: readonly string[]): string[] {

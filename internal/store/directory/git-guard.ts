@@ -14,6 +14,7 @@ import {
   ownIgnorePatterns,
   revealOwnIgnoreFile,
   stopExcludingFromGit,
+  trackedByGit,
   visibleToGit,
 } from '../../../pkg/files/index.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
@@ -171,12 +172,27 @@ function hasRecord(directory: string): boolean {
  * that Ichor has never written to gets no new rule. Never fails.
  */
 export async function reviewGitRules(directory: string, bundle: Bundle): Promise<string[]> {
-  const path = join(directory, bundle.bundleName);
-  if (await isInUse(directory)) await renewGitRules(directory, bundle);
-  else if (bundle.isEncrypted) await letIntoGit(directory, path);
+  const isUsed = await isInUse(directory);
+  if (isUsed) await renewGitRules(directory, bundle);
+  else if (bundle.isEncrypted) await letIntoGit(directory, join(directory, bundle.bundleName));
   await revealTopIgnoreFile(directory);
+  if (bundle.isEncrypted) return hiddenBundleNotes(directory, bundle);
+  return isUsed ? [] : exposedBundleNotes(directory, bundle);
+}
+
+/** `git clean` may have removed the rules of an import. A tracked bundle is left to the plan, as with git-crypt. */
+async function exposedBundleNotes(directory: string, { bundleName }: Bundle): Promise<string[]> {
+  const visible = await visibleToGit(directory, [bundleName]);
+  if (visible.length === 0 || (await trackedByGit(directory, visible)).length > 0) return [];
+  return [
+    `git does not ignore the private keys in ${join(directory, bundleName)}. Add it and your talosconfig to .gitignore`,
+  ];
+}
+
+async function hiddenBundleNotes(directory: string, bundle: Bundle): Promise<string[]> {
+  const path = join(directory, bundle.bundleName);
   const pattern = gitPattern(bundle.bundleName);
-  const hasRule = bundle.isEncrypted && (await ownIgnorePatterns(directory)).includes(pattern);
+  const hasRule = (await ownIgnorePatterns(directory)).includes(pattern);
   if (!hasRule || !(await isIgnoredByGit(directory, bundle.bundleName))) return [];
   const rules = join(directory, '.gitignore');
   return [`git ignores ${path}, although it is encrypted. To commit it, delete the line /${pattern} from ${rules}`];
@@ -190,11 +206,12 @@ export async function revealTopIgnoreFile(directory: string): Promise<void> {
 
 /** Whether Ichor has written to a cluster directory. */
 async function isInUse(directory: string): Promise<boolean> {
-  const names = await readdir(join(directory, 'documents')).catch(() => []);
+  const names: string[] = await readdir(join(directory, 'documents')).catch(() => []);
   return (
     ['operations', ORIGIN_NAME, ...RECORDS].some((name) => existsSync(join(directory, name))) ||
     names.some((name) => isUnexportedCopy(name) || isKeyDocument(name)) ||
-    (await ownIgnorePatterns(directory)).includes('lock/')
+    (await ownIgnorePatterns(directory)).includes('lock/') ||
+    (names.includes('.gitignore') && (await ownIgnorePatterns(join(directory, 'documents'))).length > 0)
   );
 }
 

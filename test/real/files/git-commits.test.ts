@@ -1,6 +1,7 @@
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { writeDefaultExport } from '../../../internal/operations/export/export-file.ts';
 import { backUpUserFile, writeKeyFile } from '../../../internal/operations/handoff/private-file.ts';
 import { createClusterDirectory } from '../../../internal/operations/import/create-directory.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
@@ -85,6 +86,28 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
     },
   );
 
+  it('include a file whose rule the owner has deleted again', async () => {
+    const { sh, open, staged } = await aWorkplace();
+    await sh('git init -q; cp prod/.gitignore rules; echo /patches/ >>prod/.gitignore');
+    await sh('mkdir prod/patches; touch prod/patches/a');
+    await open();
+    await sh('mv rules prod/.gitignore');
+
+    expect(await staged()).toEqual(['prod/.gitignore', 'prod/patches/a']);
+  });
+
+  // A known limit: a file that `git add` sees is also one that `git clean` removes.
+  it.each([false, true])('include the keys after an early git clean, until Ichor runs (used: %s)', async (isUsed) => {
+    const { sh, open, staged } = await aWorkplace();
+    if (isUsed) await (await open()).acquireLock({ purpose: 'a test' });
+    expect(await sh('git init -q; git clean -qfd; git status --porcelain -uall')).toContain('prod/secrets.yaml');
+
+    const { repairs } = await open();
+
+    if (isUsed) expect(await staged()).toEqual([]);
+    else expect(repairs).toEqual([expect.stringContaining('git does not ignore the private keys')]);
+  });
+
   it('do not include a bundle that is decrypted again', async () => {
     const { sh, open, staged } = await aWorkplace('git init -q');
     await sh(ENCRYPT);
@@ -122,6 +145,14 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
 
     expect(readdirSync(at('moved'))).toEqual(['config', expect.stringMatching(/^config\.backup-/)]);
     expect(await staged()).toEqual(['moved/config']);
+  });
+
+  it('include the encrypted export of a TalosCluster, which has no directory', async () => {
+    const { at, staged } = await aWorkplace('git init -q');
+    const name = 'prod-export-20270101-120000-3fa9c1.yaml.age';
+    await writeDefaultExport(at(name), { bytes: Buffer.from('sealed'), encrypted: true }, at('missing'));
+
+    expect(await staged()).toEqual([name]);
   });
 
   it('include the encrypted exports in another repository, which leave the spare copy', async () => {
