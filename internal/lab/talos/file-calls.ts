@@ -23,12 +23,9 @@ export const FILE_ROUTES: readonly Route<Session>[] = [
     if (content === undefined) throw new GrpcError(CODE.notFound, `stat ${path}: no such file or directory`);
     yield* dataOf(content);
   }),
-  streaming(MachineServiceService.kubeconfig, async function* ({ boot }: Session, _request, call) {
+  streaming(MachineServiceService.kubeconfig, async function* ({ boot }: Session) {
     answering(() => planeOf(boot.machine, 'kubeconfig'));
-    // Without the proxy, the file of `talosctl kubeconfig` would lead kubectl to another program's port. Ichor gets what
-    // a real node issues, so that it must keep the proxy by itself.
-    const proxy = call.headers['user-agent']?.startsWith('ichor') ? undefined : boot.lab.network.proxy;
-    yield* dataOf(gzipSync(tarOf('kubeconfig', await kubeconfigOf(boot, proxy))));
+    yield* dataOf(gzipSync(tarOf('kubeconfig', await kubeconfigOf(boot))));
   }),
   streaming(MachineServiceService.dmesg, async function* ({ boot }: Session, { follow, tail }, call) {
     const line = ({ at, text }: Boot['console'][number]): Buffer =>
@@ -84,7 +81,7 @@ function adminLifetimeOf(config: string): { validityMs?: number } {
 }
 
 /** Builds a kubeconfig with a newly issued admin certificate. */
-async function kubeconfigOf(boot: Boot, proxy: string | undefined): Promise<Buffer> {
+async function kubeconfigOf(boot: Boot): Promise<Buffer> {
   const { lab, machine } = boot;
   const ca = machine.taken.kubernetes;
   if (ca === undefined) throw new GrpcError(CODE.failedPrecondition, 'k8s API server CA config is not set');
@@ -92,9 +89,7 @@ async function kubeconfigOf(boot: Boot, proxy: string | undefined): Promise<Buff
   const { certificate, key } = await lab.certificates.issue(ca.issuing.fingerprint, profile);
   const clusterName = machine.view.clusterName ?? '';
   const server = apiServerOf(boot);
-  return Buffer.from(
-    kubeconfigText({ clusterName, server, proxy, trust: ca.accepted, certificate, key: key.expose() }),
-  );
+  return Buffer.from(kubeconfigText({ clusterName, server, trust: ca.accepted, certificate, key: key.expose() }));
 }
 
 /**
