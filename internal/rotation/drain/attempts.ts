@@ -6,8 +6,9 @@ import type { MachineObservation, Observation } from '../observation.ts';
 import { workloadsOf } from '../reboot/model.ts';
 import { fix, resumeWith, run } from '../remedies/remedy.ts';
 import { isUrgent } from '../workloads/restart.ts';
+import { oldPodsOf } from './old-pods.ts';
 import { drainTimeoutMs } from './policy.ts';
-import { awaitsStuckPods, hasCordoned, hasOnlyOldPods, hasReached } from './progress.ts';
+import { hasCordoned, hasReached } from './progress.ts';
 import { remediesFor } from './stuck-pods.ts';
 import { notBack } from './workloads.ts';
 
@@ -111,7 +112,10 @@ export function stalled(context: Context, node: string): Decision | undefined {
   const { pods, down } = workloadsOf(context.observation);
   const isCause = ({ owner }: { readonly owner: string }): boolean => stall?.causes.includes(owner) === true;
   const held = pods.filter(isCause);
-  const awaited = down.filter((each) => isCause(each) && !awaitsStuckPods(each, pods) && !hasOnlyOldPods(each, pods));
+  const awaited = down.filter(isCause).filter((each) => {
+    const { areStuck, areAll } = oldPodsOf(each, pods);
+    return !areStuck && !areAll;
+  });
   const isHeld = held.some(({ refusal, state, hasStopped }) => refusal || (state === 'terminating' && !hasStopped));
   const isFinal = isOutOfAttempts(operation, node);
   if (!isFinal && awaited.length === 0 && !isHeld) return undefined;

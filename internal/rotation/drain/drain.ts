@@ -7,8 +7,9 @@ import { shownName, workloadNames } from '../workloads/names.ts';
 import { evict, keptDown } from './evict.ts';
 import type { DrainedPod, Outage } from './model.ts';
 import { isDownUntilReboot, returning } from './moves.ts';
+import { oldPodsOf } from './old-pods.ts';
 import { shorterTimeoutMs } from './policy.ts';
-import { awaitsStuckPods, hasReached, isLate, progressOf } from './progress.ts';
+import { hasReached, isLate, progressOf } from './progress.ts';
 import { holdsMajority } from './replicas.ts';
 import { holdsStorageForGood } from './stuck-pods.ts';
 import { type Ways, wayOf } from './ways.ts';
@@ -72,7 +73,7 @@ function unexamined(pod: string, node: string): DrainedPod {
 
 /** Only the reboot ends a pod that does not stop, so its workload waits for the node like one that finds no other. */
 function withStuckPods(outage: Outage, pods: readonly DrainedPod[]): Outage {
-  return outage.state === 'starting' && awaitsStuckPods(outage, pods) ? { ...outage, state: 'unplaced' } : outage;
+  return outage.state === 'starting' && oldPodsOf(outage, pods).areStuck ? { ...outage, state: 'unplaced' } : outage;
 }
 
 function waysOf(context: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Ways {

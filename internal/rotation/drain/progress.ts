@@ -1,6 +1,5 @@
 import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { PodPlacement } from '../../../pkg/kube/nodes/readiness.ts';
-import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import { type Context, elapsedSince, timestamp } from '../context.ts';
 import type { StatusPatch } from '../decision.ts';
 import type { MachineObservation } from '../observation.ts';
@@ -10,9 +9,6 @@ import { drainTimeoutMs } from './policy.ts';
 
 /** How long a pod may use its grace period, unless the drain's timeout is longer. */
 const LONGEST_STOP_MS = 3_600_000;
-
-/** How long a pod gets to give up its volumes. The kubelet retries an unmount at intervals of up to two minutes. */
-const UNMOUNT_MS = 180_000;
 
 /** How long a leak response waits for a pod that it evicted only after the timeout. */
 const LATE_STOP_MS = 30_000;
@@ -42,38 +38,6 @@ export function isLate(context: Context, pod: DrainedPod): boolean {
   // The timeout may have passed while Ichor was down, so a pod that was never asked to leave gets one round.
   if (pod.state === 'terminating') return (pod.stoppingMs ?? pastMs) >= Math.min(pastMs, LATE_STOP_MS);
   return (pod.refusal ?? pod.heldBy) !== undefined || elapsedSince(context, drainTriedAt) < pastMs;
-}
-
-/**
- * Whether all that a workload lacks is waiting for its own terminating pods among `pods`. Such a pod keeps its name,
- * its room or its claims from one successor. It never explains another replica that is down.
- */
-export function awaitsOldPods(
-  { owner, state, missing, newPods, hasRun }: Outage,
-  pods: readonly DrainedPod[],
-): boolean {
-  const old = pods.filter((pod) => pod.owner === owner && pod.state === 'terminating');
-  // A ReplicaSet creates a pod beside the one that it replaces.
-  if (newPods === undefined) return old.length > 0 && !['Deployment', 'ReplicaSet'].includes(splitOwner(owner).kind);
-  const inTheWay = old.filter(({ occupies }) => occupies === 'claims' || (occupies && state === 'unplaced'));
-  return !hasRun && inTheWay.length >= missing;
-}
-
-/** Whether only the reboot can bring a workload back, because its old pods do not stop. */
-export function awaitsStuckPods(outage: Outage, pods: readonly DrainedPod[]): boolean {
-  const stuck = pods.filter(
-    ({ hasStopped, occupies, stoppingMs = 0 }) => hasStopped && (occupies !== 'claims' || stoppingMs >= UNMOUNT_MS),
-  );
-  return awaitsOldPods(outage, stuck);
-}
-
-/**
- * Whether a workload has only terminating pods on the node, as many as it lacks. The reboot takes nothing more from it,
- * and ends whatever those pods still hold, such as a lock.
- */
-export function hasOnlyOldPods({ owner, missing }: Outage, pods: readonly DrainedPod[]): boolean {
-  const own = pods.filter((pod) => pod.owner === owner);
-  return own.length >= missing && own.every(({ occupies }) => occupies);
 }
 
 /** Whether each pod that a workload lacks has come to one of these points. */

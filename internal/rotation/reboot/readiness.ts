@@ -1,7 +1,7 @@
 import { type Context, elapsedSince } from '../context.ts';
 import { type Decision, RECHECK_MS, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
 import type { Outage } from '../drain/model.ts';
-import { awaitsOldPods, hasOnlyOldPods } from '../drain/progress.ts';
+import { oldPodsOf } from '../drain/old-pods.ts';
 import { notBack } from '../drain/workloads.ts';
 import { unreadable, waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
@@ -50,7 +50,8 @@ export function workloadsReturned(context: Context): Decision | undefined {
 function isLeftToDrain({ status }: Context, pods: RebootWorkloads['pods'], outage: Outage): boolean {
   const others = pods.filter(({ owner, state }) => owner === outage.owner && state !== 'terminating');
   const isSafe = others.every(({ node }) => node === status.drainStall?.machine);
-  return hasOnlyOldPods(outage, pods) || (isSafe && awaitsOldPods(outage, pods));
+  const { areAll, areAwaited } = oldPodsOf(outage, pods);
+  return areAll || (isSafe && areAwaited);
 }
 
 /** Gives pods that have only just become unready a moment, so that they are not taken for unhealthy ones. */
