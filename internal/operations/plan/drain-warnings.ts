@@ -6,7 +6,7 @@ import { viaAny } from '../../engine/observe/kubernetes.ts';
 import { readStorageReports } from '../../engine/workloads/reporters.ts';
 import type { DrainedPod } from '../../rotation/drain/model.ts';
 import { movesMs } from '../../rotation/drain/moves.ts';
-import { obstaclesOf } from '../../rotation/drain/obstacles.ts';
+import { type Obstacle, obstaclesOf } from '../../rotation/drain/obstacles.ts';
 import { drainsNodes, shorterTimeoutMs } from '../../rotation/drain/policy.ts';
 import { costOf, readyText } from '../../rotation/drain/replicas.ts';
 import { lastCopiesText, undeletableText } from '../../rotation/drain/stuck-pods.ts';
@@ -24,6 +24,12 @@ import type { ClusterView } from '../cluster-view.ts';
 
 /** The usual wait for the controllers before a cordon. It takes two readings, and longer if a leader is new. */
 const USUAL_LEADERS_MS = 5_000;
+
+/** The pods of the nodes that will reboot, and those of them that would block. */
+interface Stakes {
+  readonly pods: readonly DrainedPod[];
+  readonly blocking: Record<Obstacle, readonly DrainedPod[]>;
+}
 
 /**
  * Warns about the nodes that will reboot: their storage, workloads that would not come back, pods and data that a drain
@@ -60,22 +66,19 @@ export async function drainWarnings(
   const atStake = (pods.known ? pods.value : []).map((pod) =>
     drainsNodes(observation) ? pod : { ...pod, isTied: true },
   );
+  const stakes = { pods: atStake, blocking: obstaclesOf(observation, atStake) };
   const warnings = notes(
     'risk',
-    ...(pods.known
-      ? lossWarnings(observation, pods.value)
-      : [`Ichor could not check that drained pods can come back: ${pods.message}`]),
+    ...(pods.known ? lossWarnings(stakes) : [`Ichor could not check that drained pods can come back: ${pods.message}`]),
     storage?.known === false && `The health of Ceph and Longhorn could not be read: ${storage.message}`,
     ...systems.map((system) => system.cutOff && `Reboots may block: ${cutOffText(system)}`),
     faults.length > 0 && `Storage is already unhealthy, and reboots do not wait for this: ${someNames(faults, 3)}.`,
   );
   const all = [
     ...warnings,
-    ...(drainsNodes(observation)
-      ? [...evictionNotes(observation, risks, atStake), ...stopNotes(observation, atStake)]
-      : []),
+    ...(drainsNodes(observation) ? [...evictionNotes(risks, stakes), ...stopNotes(observation, stakes)] : []),
     ...storageNotes(observation, risks, systems),
-    ...outageNotes(observation, atStake, spared),
+    ...outageNotes(observation, stakes, spared),
   ];
   const leadersMs = drainsNodes(observation) && !isUrgent(operation) ? USUAL_LEADERS_MS : 0;
   const drainMs = machines.length > 1 ? Math.round(movesMs(operation, atStake) / nodes.length) : 0;
@@ -91,9 +94,8 @@ function isStartingAlone({ state, replicas }: DrainedPod): boolean {
   return state === 'starting' && replicas?.ready === 0 && replicas.here.length === replicas.size;
 }
 
-function outageNotes(observation: Observation, pods: readonly DrainedPod[], spared: readonly string[]): Note[] {
+function outageNotes(observation: Observation, { pods, blocking }: Stakes, spared: readonly string[]): Note[] {
   const { machines, operation } = observation;
-  const { degraded: blocking } = obstaclesOf(observation, pods);
   const isAwaited = ({ owner }: DrainedPod): boolean => machines.length > 1 && !isExpendable(operation, owner);
   const isGuarded = (pod: DrainedPod): boolean => isAwaited(pod) && operation.spec.drain !== 'Never';
   const { outage, majority, degraded, turns } = Object.groupBy(
@@ -101,7 +103,7 @@ function outageNotes(observation: Observation, pods: readonly DrainedPod[], spar
     (pod) => {
       if (isStartingAlone(pod)) return 'outage';
       const cost = costOf(pod, isGuarded(pod)) ?? (costOf(pod, false) ? 'turns' : 'none');
-      return cost === 'degraded' && !blocking.includes(pod) ? 'majority' : cost;
+      return cost === 'degraded' && !blocking.degraded.includes(pod) ? 'majority' : cost;
     },
   );
   const expected = (outage ?? []).filter(({ node }) => !spared.includes(node));
@@ -136,11 +138,9 @@ function outageNotes(observation: Observation, pods: readonly DrainedPod[], spar
   ];
 }
 
-function stopNotes(observation: Observation, pods: readonly DrainedPod[]): Note[] {
-  const { operation } = observation;
+function stopNotes({ operation }: Observation, { pods, blocking: { keptOut } }: Stakes): Note[] {
   const running = pods.filter(({ state, hasStopped }) => state !== 'terminating' && !hasStopped);
   const jobs = running.filter(({ owner }) => splitOwner(owner).kind === 'Job');
-  const { keptOut } = obstaclesOf(observation, pods);
   const slow = running
     .filter((pod) => wayOf(operation, pod) === 'last' && pod.graceMs > shorterTimeoutMs(operation))
     .map(({ pod, graceMs }) => `${pod} (${graceMs / 1_000} s)`);
@@ -162,8 +162,8 @@ function stopNotes(observation: Observation, pods: readonly DrainedPod[]): Note[
   ];
 }
 
-function lossWarnings(observation: Observation, pods: readonly DrainedPod[]): Draft[] {
-  const { holdingStorage: holding, lost } = obstaclesOf(observation, pods);
+function lossWarnings({ pods, blocking }: Stakes): Draft[] {
+  const { holdingStorage: holding, lost } = blocking;
   const { stopped, awaited } = Object.groupBy(
     pods.filter((each) => each.cannotReturn !== undefined && !holding.includes(each)),
     (each) => (lost.includes(each) ? 'awaited' : 'stopped'),
@@ -203,9 +203,8 @@ function budgetsOf(pods: readonly DrainedPod[]): string[] {
   return [...new Set(pods.flatMap((pod) => pod.budgets.map(({ name }) => name + lastCopiesText(pod))))];
 }
 
-function evictionNotes(observation: Observation, risks: PodRisks, pods: readonly DrainedPod[]): Note[] {
+function evictionNotes(risks: PodRisks, { pods, blocking }: Stakes): Note[] {
   const { barePods, emptyDirPods } = risks;
-  const blocking = obstaclesOf(observation, pods);
   const { impossible = [], operated = [] } = Object.groupBy(pods, ({ budget }) => budget ?? 'none');
   const refused = operated.filter(({ refusal }) => refusal !== undefined);
   const [impossibleBudgets, operatedBudgets] = [budgetsOf(impossible), budgetsOf(refused)];
