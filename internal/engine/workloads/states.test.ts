@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { ago, anOperation, NOW } from '../../../test/builders/rotation.ts';
 import { outcomeOf } from '../../rotation/outcomes/outcome.ts';
@@ -22,15 +22,19 @@ function pod({ age = 10, unreadyFor = 0, restartCount = 0, state = { running: { 
   };
 }
 
-async function judge(record, pods, { replicas = 2, endedAgo = 600, owners = [owner], bindings = [BINDING] } = {}) {
-  const queue = { metadata: { name: 'queue' }, spec: { replicas, selector: {}, template: {} } };
+async function judge(record, pods, options = {}) {
+  const { replicas = 2, endedAgo = 600, owners = [owner], bindings = [BINDING], age = 9_000 } = options;
+  const metadata = { name: 'queue', creationTimestamp: ago(age) };
+  const queue = { metadata, spec: { replicas, selector: {}, template: {} } };
+  const resources = [{ name: 'queues', kind: 'Queue', namespaced: true }];
   const lists = {
     pods: pods.map((each, index) => aPod(`queue-${index}`, each)),
     clusterrolebindings: bindings,
     clusterroles: [ROLE],
   };
   const client = {
-    request: async ({ path }) => (path.endsWith('/queue') ? queue : { items: lists[path.split('/').at(-1)] ?? [] }),
+    request: async ({ path }) =>
+      path.endsWith('/queue') ? queue : { resources, items: lists[path.split('/').at(-1)] ?? [] },
   };
   const workloadCheck = { judged: record.outcome && 'Logs' };
   const status = { workloadCheck, staleWorkloads: { total: owners.length, owners }, workloads: [{ owner, ...record }] };
@@ -112,4 +116,38 @@ it('forgets a finished Job and a deleted pod', async () => {
   expect(await judge(DRAINED, [job], { owners: ['default/Job/report', 'default/Pod/gone'] })).toMatchObject([
     { owner },
   ]);
+});
+
+describe('a workload that Ichor did not stop', () => {
+  const OTHER = { owner: 'default/Other/Gateway/edge', action: 'Drained' };
+  const unplaced = (age, reason = 'Unschedulable') => ({
+    ...pod({ age }),
+    status: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason }] },
+  });
+  const ownedBy = (apiVersion, kind) => ({ ...unplaced(900), owner: { apiVersion, kind, name: 'queue' } });
+  const DOWN = [{ action: 'Left', outcome: 'Down', isFailing: true, reason: expect.stringContaining('scheduled') }];
+
+  it.each([
+    ['lost its place in the operation', [unplaced(900)], DOWN],
+    ['lost it to a restart', [unplaced(900)], DOWN, { action: 'Restarted' }],
+    ['lost it, and was listed as stale', [unplaced(900)], DOWN, { owners: [owner] }],
+    ['lost it, and belongs to an operator', [ownedBy('example.com/v1', 'Queue')], DOWN],
+    ['lost it, although no pod was stopped', [unplaced(900)], [], { action: 'Left' }],
+    ['had no place before', [unplaced(8_000)], []],
+    ['lost its place afterwards', [unplaced(10)], []],
+    ['was created in the operation', [unplaced(900)], [], { age: 900 }],
+    ['still has a ready pod', [READY, unplaced(900)], []],
+    ['has a scheduling gate', [unplaced(900, 'SchedulingGated')], []],
+    ['is a Job', [ownedBy('batch/v1', 'Job')], []],
+  ])('and that %s', async (...[, pods, expected, { action = 'Drained', ...options } = {}]) => {
+    expect(await judge({ ...OTHER, action }, pods, { owners: [], bindings: [], ...options })).toMatchObject(expected);
+  });
+
+  it('stays down until it has a ready pod again', async () => {
+    const options = { owners: [], bindings: [] };
+    const [record] = await judge(OTHER, [unplaced(900)], options);
+
+    expect(await judge(record, [unplaced(10)], options)).toMatchObject(DOWN);
+    expect(await judge(record, [READY], options)).toMatchObject([{ outcome: 'Working' }]);
+  });
 });

@@ -14,18 +14,19 @@ import {
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
-import { isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { findsNoNode, isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { mountsRootCa } from '../../../pkg/kube/workloads/pods.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import { hasFailed, type WorkloadState } from '../../rotation/outcomes/outcome.ts';
-import { countBefore, type PodHealth, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
+import { countBefore, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
 import { type PodSecret, switchOf } from '../../rotation/outcomes/switches.ts';
 import { recordsOf } from '../../rotation/workloads/records.ts';
 import { isStorage } from '../../rotation/workloads/steps.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
 import { Callers } from './callers.ts';
+import { type PlacedPod, wasDisplaced } from './displaced.ts';
 import { declaredBy } from './facts.ts';
 import { stuckPods } from './stalls.ts';
 import { Survey } from './survey.ts';
@@ -39,11 +40,10 @@ export interface StateQuery {
   readonly readCallers: () => Promise<Callers | undefined>;
 }
 
-interface Pod extends PodHealth {
+interface Pod extends PlacedPod {
   readonly traits: PodTraits;
   readonly restartedAt: number | undefined;
   readonly secrets: readonly PodSecret[];
-  readonly isKeptRunning: boolean;
 }
 
 /** A workload that has pods. */
@@ -52,9 +52,14 @@ interface Running {
   readonly facts: WorkloadFacts;
   readonly pods: readonly Pod[];
   readonly recorded: WorkloadRecord | undefined;
+  readonly apiVersion: string | undefined;
+  readonly isDisplaced: boolean;
 }
 
-/** Reads each workload that an operation stopped, or that may use the API with an old secret. Omits those that are gone. */
+/**
+ * Reads each workload that an operation stopped or displaced, or that may use the API with an old secret. Omits those
+ * that are gone.
+ */
 export async function readWorkloadStates(client: KubeClient, query: StateQuery): Promise<WorkloadState[]> {
   const { operation } = query;
   const records = new Map(recordsOf(operation).map((each) => [each.owner, each]));
@@ -99,7 +104,7 @@ async function readRunning(
 ): Promise<Running[]> {
   const byUid = new Map<
     string,
-    Pick<Pod, 'secrets' | 'trouble' | 'isUnstable' | 'restarts' | 'isNodeDown' | 'isKeptRunning'>
+    Pick<Pod, 'secrets' | 'trouble' | 'isUnstable' | 'restarts' | 'isNodeDown' | 'isKeptRunning' | 'findsNoNode'>
   >();
   const groups = await groupPodOwners(client, {}, (pod) => {
     const { nodeName = '', restartPolicy = 'Always' } = pod.spec;
@@ -108,6 +113,7 @@ async function readRunning(
       trouble: troubleAt(pod, now),
       isUnstable: isUnstable(pod, now),
       restarts: Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount = 0 }) => restartCount)),
+      findsNoNode: findsNoNode(pod),
       isNodeDown: unreadyNodes.includes(nodeName),
       isKeptRunning: restartPolicy === 'Always' && controllerOf(pod) !== undefined,
     });
@@ -117,7 +123,8 @@ async function readRunning(
   // Under this spec the survey reads the roles, and a workload counts as skipped only if it has the annotation.
   const spec = { ...operation.spec, restartWorkloads: 'Needed' as const, skipWorkloads: [] };
   const factsOf = await new Survey().read(client, { operation: { ...operation, spec }, now }, groups);
-  return groups.map((group) => {
+  const running: Running[] = [];
+  for (const group of groups) {
     const facts = factsOf(group);
     const recorded = records.get(facts.owner);
     const matters = { ca: needsCa(operation, facts, isOlder(group, operation)), key: needsToken(facts, recorded) };
@@ -127,13 +134,20 @@ async function readRunning(
       const secrets = pod?.secrets.filter((secret) => matters[secret]) ?? [];
       return pod ? { ...pod, name, createdAt, restartedAt, traits, secrets, isOld: secrets.length > 0 } : [];
     });
-    return { group, facts, pods, recorded };
-  });
+    const apiVersion = group.restartable ? undefined : group.traits[0]?.controller?.apiVersion;
+    const isUncounted = recorded === undefined || (recorded.action === 'Left' && recorded.readyBefore === undefined);
+    const isDisplaced =
+      isUncounted &&
+      group.owner !== 'Job' &&
+      (await wasDisplaced(client, operation, { owner: facts.owner, apiVersion }, pods));
+    running.push({ group, facts, pods, recorded, apiVersion, isDisplaced });
+  }
+  return running;
 }
 
 function stateOf(query: StateQuery, workload: Running, callers: Callers): WorkloadState | undefined {
   const { operation } = query;
-  const { group, facts, pods, recorded } = workload;
+  const { group, facts, pods, recorded, apiVersion, isDisplaced } = workload;
   const { spec } = operation;
   const isAffected = !isUnaffected(facts) || callers.includes(group) || wasAffected(operation, recorded);
   const oldPods = (isAffected ? pods : []).flatMap(({ name, traits, secrets, isNodeDown, restartedAt }) =>
@@ -142,7 +156,7 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
       ...callers.programsOf(group.namespace, traits),
     })),
   );
-  const isListed = recorded !== undefined && (isAffected || recorded.action !== 'Left');
+  const isListed = isDisplaced || (recorded !== undefined && (isAffected || recorded.action !== 'Left'));
   if (!isListed && oldPods.length === 0) return undefined;
   // A copy of the store that missed Issuing does not know when pods got the new CA, only that it was after the start.
   const isKnownOld =
@@ -152,8 +166,8 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
     procedure: facts.procedure,
     ...(verdict === 'yours' && { leftBecause: reason }),
   };
-  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) ? countBefore(query, recorded, pods) : undefined;
-  const apiVersion = group.restartable ? undefined : group.traits[0]?.controller?.apiVersion;
+  const counted = pods.some(({ isKeptRunning }) => isKeptRunning) ? countBefore(query, recorded, pods) : undefined;
+  const readyBefore = isDisplaced ? counted || 1 : counted;
   return {
     record: {
       owner: facts.owner,

@@ -1,11 +1,12 @@
 import type { PodObject } from '../objects.ts';
 import { parseTime } from '../times.ts';
-import { type KubeClient, pathOf } from '../transport/client.ts';
+import type { KubeClient } from '../transport/client.ts';
 import { isKubeError, unlessMissing } from '../transport/errors.ts';
 import { createMemberReader, isKeptRunning, isStateful, type MemberReader } from '../workloads/members.ts';
 import { splitOwner } from '../workloads/owner-name.ts';
 import { cannotStart, findsNoNode, isReady, troubleAt, troubleOf } from '../workloads/pod-trouble.ts';
 import { controllerOf, isMirrorPod, podsOnNode } from '../workloads/pods.ts';
+import { discoverOwner } from '../workloads/read-owner.ts';
 import { readWorkload, wantedPods } from '../workloads/workloads.ts';
 
 /** How ready a workload was before one of its pods was stopped. */
@@ -174,17 +175,11 @@ export async function readScale(client: KubeClient, { owner, apiVersion }: Omit<
     const workload = await readWorkload(client, { kind, namespace, name }).catch(unlessMissing);
     return workload === undefined ? 0 : wantedPods(kind, workload);
   }
-  const group = [apiVersion.includes('/') ? 'apis' : 'api', ...apiVersion.split('/')];
-  const get = <T>(...path: string[]): Promise<T | undefined> =>
-    client.request<T>({ method: 'GET', path: pathOf(...group, ...path), doing: `read ${owner}` }).catch(unlessMissing);
   try {
-    const { resources = [] } =
-      (await get<{ resources?: { name: string; kind: string; namespaced: boolean }[] }>()) ?? {};
-    const resource = resources.find((each) => each.kind === kind && !each.name.includes('/'));
-    if (resource === undefined) return Infinity;
-    const path = [...(resource.namespaced ? ['namespaces', namespace] : []), resource.name, name];
-    if (!resources.some((each) => each.name === `${resource.name}/scale`)) return (await get(...path)) ? Infinity : 0;
-    return (await get<{ spec?: { replicas?: number } }>(...path, 'scale'))?.spec?.replicas ?? 0;
+    const api = await discoverOwner(client, owner, apiVersion);
+    if (api === undefined) return Infinity;
+    if (!api.hasScale) return (await api.read()) ? Infinity : 0;
+    return (await api.read<{ spec?: { replicas?: number } }>('scale'))?.spec?.replicas ?? 0;
   } catch (error) {
     // The API server answers 500 if the resource omits its replicas, or its conversion webhook is down.
     if (isKubeError(error) && (error.status ?? 0) >= 500) return Infinity;
