@@ -40,6 +40,9 @@ export interface Condition {
   readonly lastTransitionTime?: string | null;
 }
 
+/** Amounts such as `2Gi`, by the name of their resource. */
+export type Quantities = Readonly<Record<string, string>>;
+
 export interface NodeObject extends KubeObject {
   readonly spec: {
     readonly unschedulable?: boolean;
@@ -47,6 +50,7 @@ export interface NodeObject extends KubeObject {
   };
   readonly status?: {
     readonly conditions?: readonly Condition[];
+    readonly allocatable?: Quantities;
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
     readonly nodeInfo?: { readonly bootID: string; readonly kubeletVersion: string; readonly osImage: string };
   };
@@ -110,9 +114,11 @@ export interface PodAffinityTerm {
   readonly matchLabelKeys?: readonly string[];
 }
 
-interface Container {
+export interface Container {
   readonly name?: string;
   readonly image?: string;
+  readonly restartPolicy?: string;
+  readonly resources?: { readonly requests?: Quantities; readonly limits?: Quantities };
   readonly ports?: readonly { readonly hostPort?: number; readonly containerPort?: number }[];
   readonly readinessProbe?: { readonly initialDelaySeconds?: number };
   readonly startupProbe?: { readonly initialDelaySeconds?: number };
@@ -129,7 +135,8 @@ export interface PodSpec {
   readonly restartPolicy?: string;
   readonly terminationGracePeriodSeconds?: number;
   readonly priority?: number;
-  readonly overhead?: object;
+  readonly overhead?: Quantities;
+  readonly resources?: Container['resources'];
   readonly nodeName?: string;
   readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly hostNetwork?: boolean;

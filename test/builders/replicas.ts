@@ -43,6 +43,11 @@ export function replicasOf(
   return { pods, statefulsets: [aWorkload(name, { spec: { replicas, podManagementPolicy: policy } })] };
 }
 
+/** The options for pods that request this many GiB. Each Node of `clientOf` has 8. */
+export function sized(size: number, spec = {}) {
+  return { spec: { containers: [{ resources: { requests: { memory: `${size}Gi` } } }], ...spec } };
+}
+
 /** A budget for the pods with these labels. */
 export function budgetFor(matchLabels, minAvailable: number, expectedPods: number) {
   const metadata = aMeta(matchLabels.name, { namespace: 'default' });
@@ -65,7 +70,8 @@ function askToEvict(pod, all): object {
 
 /** A client that reads three Nodes and these objects, which are listed by the plural of their kind. */
 export function clientOf(...parts) {
-  const nodes = ['cp1', 'cp2', 'cp3'].map((name) => aNode(name, { metadata: { labels: { host: name } } }));
+  const status = { allocatable: { memory: '8Gi', pods: '110' } };
+  const nodes = ['cp1', 'cp2', 'cp3'].map((name) => aNode(name, { metadata: { labels: { host: name } }, status }));
   const all = (plural) => [{ nodes }, ...parts].flatMap((part) => part[plural] ?? []);
   async function request({ path, query }) {
     const [plural, name, verb] = path.replace(/^.*\/v1\w*\/(namespaces\/\w+\/)?/, '').split('/');
