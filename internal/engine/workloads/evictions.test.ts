@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aMeta, aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
 import { anObservation, NOW } from '../../../test/builders/rotation.ts';
+import { forHeldWorkloads } from '../../rotation/remedies/workloads.ts';
 import { readRollouts } from './rollouts.ts';
 
 const time = (seconds) => new Date(NOW + seconds * 1_000).toISOString();
@@ -45,7 +46,7 @@ const TOLERANT = { tolerations: [{ key: 'control-plane', operator: 'Exists' }] }
  * `ready 5` is ready and was created 5 s after the change. Pods are named by state and index, as in `ready-0`.
  */
 async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status = {}, seconds = 0, ...more } = {}) {
-  const { request, restartedAt, taints = [], budgets = [], labels, lists, ...query } = more;
+  const { request, restartedAt, taints = [], budgets = [], labels, lists, advises, ...query } = more;
   const owner = { apiVersion: 'apps/v1', kind: kind === 'Deployment' ? 'ReplicaSet' : kind, name: 'app' };
   const pods = states.map((text, at) => {
     const [state, created = -3_600] = text.split(' ');
@@ -83,6 +84,7 @@ async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status =
   const when = { policy: 'Rolling', now: NOW + seconds * 1_000, changedAt: () => NOW, requests, ...query };
   const [found] = await readRollouts(client, when, [{ namespace: 'default', workload }]);
   if (found === undefined) return 'done';
+  if (advises) return forHeldWorkloads({ observation: anObservation() }, [found])[0].description;
   if (found.replacements) return `mark ${found.replacements.map(({ name }) => name)}`;
   if (found.heldBy) return `held: ${found.heldBy}`;
   return found.restart ? 'wait' : found.evict ? `evict ${found.evict.name}` : 'rollout';
@@ -216,6 +218,36 @@ describe('a rolling restart that Ichor requested', () => {
       expect(await read(states, { ...surging, seconds, status: { ...surging.status, ...status } })).toBe(expected);
     },
   );
+
+  const overQuota = { ...surging, seconds: 30, status: { updatedReplicas: 0, conditions: [quota] } };
+
+  it.each([
+    [
+      ['ready', 'pending 0'],
+      {},
+      /free some room.*kubectl -n default delete pod ready-0\), which takes the workload down/,
+    ],
+    [
+      ['ready -9', 'ready', 'pending 0'],
+      { spec: { replicas: 2 } },
+      /pod ready-1\), which leaves 1 of its 2 pods ready/,
+    ],
+    [['ready'], overQuota, /raise its namespace's quota.*delete pod ready-0/],
+    [['ready'], { ...overQuota, restartedAt: undefined }, /quota.*delete pod ready-0/],
+    [['ready', 'pending 0'], { spec: { replicas: 2 } }, /free some room on a node, and Ichor continues\.$/],
+    [['ready', 'crashing 0'], { seconds: 120 }, /^Fix the cause/],
+  ])('advises on making room (pods %j, %j)', async (states, options, advice) => {
+    expect(await read(states, { ...surging, seconds: 30, advises: true, ...options })).toMatch(advice);
+  });
+
+  it.each([
+    ['ready 9', 'deleted', /^done$/],
+    ['starting 9', 'deleted', /^held/],
+    ['ready', 'ready-0', /^held/],
+  ])('that lacks room is over only once the old pod has a ready successor (%s)', async (state, old, expected) => {
+    const request = { at: NOW, generation: 0, pods: new Set([old]) };
+    expect(await read([state], { ...overQuota, request })).toMatch(expected);
+  });
 });
 
 describe('a reporter of storage', () => {

@@ -9,7 +9,7 @@ import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import type { RestartRequest } from './requests.ts';
-import { failedPods, mayHaveStalled, stuckPods, troubleText, whyNoPods, whyStalled } from './stalls.ts';
+import { failedPods, mayHaveStalled, shortageOf, stuckPods, troubleText, whyNoPods, whyStalled } from './stalls.ts';
 import { beforeLeader, ONLY_LEADER, standbysOf } from './standbys.ts';
 import type { EvictionProgress, Subject } from './subject.ts';
 
@@ -49,7 +49,7 @@ export async function firstRestartStep(subject: Subject): Promise<EvictionProgre
   const waiting = { restart: { message: rollout.done ? 'a pod is being replaced' : rollout.message } };
   if (pods.some((pod) => !pod.isReady && !stuck.includes(pod))) return waiting;
   if (first === undefined && !rollout.done)
-    return heldBefore(whyStalled(object, pods, now) ?? whyMissing(subject, pods)) ?? waiting;
+    return heldBefore(whyStalled(object, pods, now) ?? whyMissing(subject, pods), shortageOf(subject, pods)) ?? waiting;
   const next = nextToEvict(pods);
   const refused = heldBefore(whyNotEvicted(subject, pods, stuck) ?? (await whyNoPlace(subject, pods)));
   if (refused !== undefined || next === undefined) return refused ?? waiting;
@@ -58,8 +58,8 @@ export async function firstRestartStep(subject: Subject): Promise<EvictionProgre
   return { evict: { name: next.name, uid: next.uid, why, isFirst: true } };
 }
 
-function heldBefore(heldBy: string | undefined): EvictionProgress | undefined {
-  return heldBy === undefined ? undefined : { heldBy, stalled: 'before' };
+function heldBefore(heldBy: string | undefined, more?: EvictionProgress): EvictionProgress | undefined {
+  return heldBy === undefined ? undefined : { heldBy, stalled: 'before', ...more };
 }
 
 /**
@@ -142,7 +142,7 @@ export async function nextRestartStep(
   if (ready < wanted) {
     const heldBy = mayHaveStalled(since, operationNow) ? whyReplacementFails(object, pods, request, now) : undefined;
     return heldBy
-      ? { heldBy, stalled: 'by-restart' }
+      ? { heldBy, stalled: 'by-restart', ...shortageOf(subject, pods) }
       : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
   }
   const ofStandbys = request.hasStandbys && beforeLeader(subject, request, pods);

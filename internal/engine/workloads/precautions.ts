@@ -12,9 +12,9 @@ import {
   type WorkloadName,
   type WorkloadObject,
   wantedPods,
-  whyWorkloadCannotReturn,
   withDryRun,
 } from '../../../pkg/kube/index.ts';
+import { tryWorkload } from '../../../pkg/kube/workloads/comeback.ts';
 import type { Eviction } from '../../rotation/workloads/model.ts';
 import { whyNoPlace } from './evictions.ts';
 import { heldByStorage } from './reporters.ts';
@@ -56,15 +56,18 @@ export async function checkStep(
   if (heldBy !== undefined && strict === undefined) return { heldBy };
   const storage = await heldByStorage(subject, evict);
   if (storage !== undefined) return storage;
-  const found = await whyWorkloadCannotReturn(client, name, object);
-  if (found !== undefined) return refused(found.text, found.kind === 'webhook');
+  const found = await tryWorkload(client, name, object);
+  const isQuotaFull = found === 'quota-full';
+  if (found !== undefined && !isQuotaFull) return refused(found.text, found.kind === 'webhook');
   if (heldBy !== undefined)
     return {
       heldBy,
       obstacle: heldBy,
       procedure: strict === 'operated' || controllerOf(object) ? 'operator' : 'budget',
     };
-  return (await tryStep(subject, evict)) ?? (await outageOf(subject, evict));
+  return (
+    (await tryStep(subject, evict)) ?? { ...(await outageOf(subject, evict)), ...(isQuotaFull && { isQuotaFull }) }
+  );
 }
 
 /** A webhook that is down may come back, so it only holds the restart. Any other cause is for the owner to fix. */

@@ -6,11 +6,12 @@ import {
   rolloutState,
   type WorkloadName,
   type WorkloadObject,
+  type WorkloadPod,
   wantedPods,
 } from '../../../pkg/kube/index.ts';
 import { firstRestartStep, isAlwaysEvicted, nextRestartStep } from './evictions.ts';
 import type { RestartRequest } from './requests.ts';
-import { mayHaveStalled, whyStalled } from './stalls.ts';
+import { mayHaveStalled, shortageOf, whyStalled } from './stalls.ts';
 import type { EvictionProgress, Subject } from './subject.ts';
 
 /** How far a workload's restart has come. */
@@ -49,13 +50,20 @@ export async function progressOf(
     byPods ?? (rollout.done ? 'replaced' : { restart: { message: rollout.message, ...(since && { since }) } });
   const began = progress === 'replaced' ? undefined : progress.restart?.since;
   if (began === undefined || !mayHaveStalled(began, now)) return progress;
-  const pods = await listWorkloadPods(client, name, object);
-  const heldBy = whyStalled(
-    object,
-    pods.filter(({ node = '' }) => !excluded?.includes(node)),
-    subject.now,
-  );
-  return heldBy === undefined ? progress : { heldBy, stalled: 'by-restart' };
+  const pods = (await listWorkloadPods(client, name, object)).filter(({ node = '' }) => !excluded?.includes(node));
+  return stallOf(subject, pods, request) ?? progress;
+}
+
+/**
+ * Why a rollout has stalled. If the owner deletes an old pod to make room, its own ReplicaSet may take that room again.
+ * The rollout then stays unfinished, but the restart is over once every replica is new and ready.
+ */
+function stallOf(subject: Subject, pods: readonly WorkloadPod[], request: Restart['request']): Rollout | undefined {
+  const heldBy = whyStalled(subject.object, pods, subject.now);
+  if (heldBy === undefined) return undefined;
+  const found = shortageOf(subject, pods);
+  const areNew = request !== undefined && !pods.some(({ uid }) => request.pods.has(uid));
+  return areNew && found.shortage?.oldPod !== undefined ? 'replaced' : { heldBy, stalled: 'by-restart', ...found };
 }
 
 /**

@@ -1,4 +1,5 @@
-import type { PodTrouble, WorkloadObject, WorkloadPod } from '../../../pkg/kube/index.ts';
+import { type PodTrouble, type WorkloadObject, type WorkloadPod, wantedPods } from '../../../pkg/kube/index.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
 
 /** How long each kind of pod problem must last before it is no longer expected to resolve by itself. */
 const LASTING_MS: Readonly<Record<PodTrouble['kind'], number>> = {
@@ -43,4 +44,17 @@ export function whyStalled(object: WorkloadObject, pods: readonly WorkloadPod[],
   if (stuck !== undefined) return troubleText(stuck);
   const isOverdue = object.status?.conditions?.some(({ reason }) => reason === 'ProgressDeadlineExceeded');
   return whyNoPods(object) ?? (isOverdue ? 'its rollout has exceeded its progress deadline' : undefined);
+}
+
+/** Whether a stalled restart lacks room or quota. Kubernetes reports both only as text. */
+export function shortageOf(
+  { name: { kind }, object, now }: Subject,
+  pods: readonly WorkloadPod[],
+): Pick<EvictionProgress, 'shortage'> {
+  const cause = whyStalled(object, pods, now) ?? '';
+  const of = cause.includes('exceeded quota') ? 'quota' : /\d (Insufficient|Too many pods)/.test(cause) && 'room';
+  if (!of) return {};
+  const ready = pods.filter(({ isReady }) => isReady).sort((a, b) => a.createdAt - b.createdAt);
+  const old = kind === 'Deployment' && ready.length >= wantedPods(kind, object) && ready[0];
+  return { shortage: { of, ready: ready.length, ...(old && { oldPod: old.name }) } };
 }

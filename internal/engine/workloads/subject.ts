@@ -8,6 +8,8 @@ export type EvictionProgress = Pick<
   | 'restart'
   | 'heldBy'
   | 'stalled'
+  | 'shortage'
+  | 'isQuotaFull'
   | 'budgets'
   | 'evict'
   | 'replacements'

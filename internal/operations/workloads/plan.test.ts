@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { aStatus, startKubeServer } from '../../../test/builders/kube-server.ts';
+import { sized } from '../../../test/builders/replicas.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
 import { planWorkloads } from './plan.ts';
 
@@ -33,17 +34,19 @@ const LISTS = {
   ],
 };
 
-/** The plan's entry for a Deployment with a ready and a Pending pod. `admit` answers the dry runs. */
-async function planned(admit) {
+/** The plan for a Deployment, by default with a ready and a Pending pod. `admit` answers the dry runs. */
+async function planOf(admit, lists = LISTS) {
   await using server = await startKubeServer({
     answer: ({ method, path, body }) =>
-      method === 'GET' ? { json: { items: LISTS[path.split('/').at(-1)] ?? [] } } : admit(body),
+      method === 'GET' ? { json: { items: lists[path.split('/').at(-1)] ?? [] } } : admit(body),
   });
   const view = { controlPlanes: async () => [], session: { anyKube: (_planes, work) => work(server.client()) } };
   const query = { operation: anOperation({ restartWorkloads: 'Rolling' }), now: Date.parse(CREATED) + 3_600_000 };
   const stale = [{ owner: 'apps/Deployment/web', pods: 2, restartable: true }];
-  return (await planWorkloads(view, query, ['kubernetes'], stale)).workloads[0];
+  return await planWorkloads(view, query, ['kubernetes'], stale);
 }
+
+const planned = async (admit) => (await planOf(admit)).workloads[0];
 
 describe('a workload in a plan', () => {
   it('goes down if its only ready pod is evicted after a Pending one', async () => {
@@ -62,5 +65,28 @@ describe('a workload in a plan', () => {
 
     expect(first.obstacle).toContain('is not allowed');
     expect(await planned(deny)).toEqual(first);
+  });
+});
+
+describe("a rollout's extra pod", () => {
+  const QUOTA = 'exceeded quota: q, requested: pods=1, used: pods=1, limited: pods=1';
+
+  it.each([
+    ['fits', 4, {}, undefined],
+    ['may not fit on the node', 5, {}, 'apps/web (full nodes)'],
+    ['may not fit in the quota', 4, { refusal: QUOTA }, 'apps/web (full quota)'],
+    ['is not needed', 5, { refusal: QUOTA, strategy: { type: 'Recreate' } }, undefined],
+  ])('%s', async (_what, size, { refusal, strategy }, named) => {
+    const spec = { ...DEPLOYMENT.spec, replicas: 1, strategy, template: { metadata: { labels }, ...sized(size) } };
+    const admit = (body) => (refusal && body.kind === 'Pod' ? aStatus(403, 'Forbidden', refusal) : { json: body });
+
+    const { workloads, notes } = await planOf(admit, {
+      deployments: [{ ...DEPLOYMENT, spec }],
+      nodes: [{ ...NODE, status: { allocatable: { memory: '8Gi', pods: '110' } } }],
+      pods: [pod('web-1-a', sized(size, { nodeName: 'w1' }).spec, 'Running', READY)],
+    });
+
+    expect(/no room .*?: (.*?\))/.exec(notes.map(({ text }) => text).join())?.[1]).toBe(named);
+    expect(workloads).toMatchObject([{ batches: 1 }]);
   });
 });

@@ -9,7 +9,7 @@ import {
   scanWorkloads,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
-import { rolloutBatches } from '../../../pkg/kube/workloads/placement.ts';
+import { rolloutBatches, startsNewPodFirst } from '../../../pkg/kube/workloads/placement.ts';
 import { createLimiter } from '../../engine/reach/limit.ts';
 import { firstRestartStep } from '../../engine/workloads/evictions.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
@@ -154,7 +154,12 @@ async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]):
   if (restart !== undefined) return { heldBy: `its last rollout is unfinished: ${restart.message}` };
   const checked = await checkStep(subject, evict, budgets);
   if (checked.heldBy !== undefined) return checked;
-  if (!evict?.why) return { ...checked, batches: rolloutBatches(subject.name.kind, subject.object) };
+  if (!evict?.why) {
+    const { name, object, placement } = subject;
+    const lacksRoom =
+      startsNewPodFirst(name.kind, object) && (checked.isQuotaFull || (await placement.lacksRoom(name, object)));
+    return { ...checked, batches: rolloutBatches(name.kind, object), ...(lacksRoom && { lacksRoom }) };
+  }
   // The first eviction may be that of a Pending pod, but the only ready one has its turn too.
   const hasOneReady = subject.object.status?.availableReplicas === 1;
   return { ...checked, ...(hasOneReady && { goesDown: true }), evictedBecause: evict.why };

@@ -1,7 +1,8 @@
 import type { Remedies } from '../../../api/v1alpha1/index.ts';
+import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { Context } from '../context.ts';
 import { someNames } from '../names.ts';
-import type { StaleWorkload } from '../workloads/model.ts';
+import type { Shortage, StaleWorkload } from '../workloads/model.ts';
 import { shownName } from '../workloads/names.ts';
 import { stepClause, stepOf } from '../workloads/steps.ts';
 import { fix, resumeWith } from './remedy.ts';
@@ -10,10 +11,7 @@ const MAX_STEPS = 5;
 
 /** The ways past workloads that Ichor cannot restart: each one's own step, or skipping those at fault. */
 export function forHeldWorkloads(context: Context, held: readonly StaleWorkload[]): Remedies {
-  const steps = held
-    .filter(({ obstacle, procedure }) => obstacle !== undefined && procedure !== undefined && procedure !== 'fix-first')
-    .slice(0, MAX_STEPS)
-    .map((each) => `For ${shownName(each.owner)}, ${stepClause(stepOf(each))}.`);
+  const steps = held.flatMap((each) => ownStep(each) ?? []).slice(0, MAX_STEPS);
   const others = steps.length < held.length ? ['Fix the cause that the message names, and Ichor continues.'] : [];
   // A workload that only waits for another gets its turn once that one is skipped.
   const names = [...new Set(held.map(({ owner, waitsFor }) => waitsFor ?? owner))];
@@ -26,4 +24,18 @@ export function forHeldWorkloads(context: Context, held: readonly StaleWorkload[
       value: [...(context.observation.operation.spec.skipWorkloads ?? []), ...names],
     }),
   ];
+}
+
+function ownStep(workload: StaleWorkload): string | undefined {
+  const { owner, obstacle, procedure, shortage } = workload;
+  if (shortage !== undefined) return `For ${shownName(owner)}, ${makingRoom(splitOwner(owner).namespace, shortage)}.`;
+  const hasStep = obstacle !== undefined && procedure !== undefined && procedure !== 'fix-first';
+  return hasStep ? `For ${shownName(owner)}, ${stepClause(stepOf(workload))}.` : undefined;
+}
+
+function makingRoom(namespace: string, { of, ready, oldPod }: Shortage): string {
+  const free = `${of === 'quota' ? "free or raise its namespace's quota" : 'free some room on a node'}, and Ichor continues`;
+  if (oldPod === undefined) return free;
+  const cost = ready === 1 ? 'takes the workload down' : `leaves ${ready - 1} of its ${ready} pods ready`;
+  return `${free}. Or delete the old pod (kubectl -n ${namespace} delete pod ${oldPod}), which ${cost} until a new pod has started`;
 }

@@ -24,6 +24,10 @@ export interface StaleWorkload extends WorkloadFacts {
    * it.
    */
   readonly stalled?: 'before' | 'by-restart';
+  /** Set with `stalled` if its new pod lacks room or quota. */
+  readonly shortage?: Shortage;
+  /** Whether its namespace's quota admits a new pod only in place of an old one. */
+  readonly isQuotaFull?: boolean;
   /** The next pod to evict. Set if a rollout could not finish, or something undid it. */
   readonly evict?: Eviction;
   /**
@@ -31,6 +35,14 @@ export interface StaleWorkload extends WorkloadFacts {
    * to the change to show that they started after it.
    */
   readonly replacements?: readonly PodToEvict[];
+}
+
+/** What the new pod of a stalled restart lacks. */
+export interface Shortage {
+  readonly of: 'room' | 'quota';
+  readonly ready: number;
+  /** The oldest pod, whose deletion would make room. Set only if no replica is down, so that the new pod is an extra one. */
+  readonly oldPod?: string;
 }
 
 /** A pod in the namespace of its workload. */

@@ -21,6 +21,8 @@ export interface PlannedWorkload extends StaleWorkload {
   readonly startMs?: number;
   /** In how many batches a rollout replaces its pods. Without a rollout, they go one at a time. */
   readonly batches?: number;
+  /** Whether its rollout needs an extra pod, which may not fit on a node or in a quota. */
+  readonly lacksRoom?: boolean;
   /** Whether the policy `Needed` may leave it running. */
   readonly mayBeSpared?: boolean;
 }
@@ -91,6 +93,10 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
   });
   const managed = namesByRemark(selected, ({ managedBy }) => managedBy);
   const evicted = namesByRemark(selected, ({ evictedBecause }) => evictedBecause);
+  const lacking = namesByRemark(
+    selected.filter(({ lacksRoom }) => lacksRoom),
+    ({ isQuotaFull }) => (isQuotaFull ? 'full quota' : 'full nodes'),
+  );
   const down = selected.filter(({ goesDown }) => goesDown).map(({ owner }) => owner);
   const covered = workloads.filter((each) => isCoveredBy(policy, each) && !verdictOf(spec, each).isAwaited);
   const uncovered = changesRootCa ? workloads.filter((each) => !isCoveredBy(policy, each)) : [];
@@ -104,6 +110,8 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
     ...notes(
       'risk',
       held.length > 0 && `These workloads cannot be restarted now. ${outcome}: ${heldText(held)}.`,
+      lacking.length > 0 &&
+        `There may be no room for the extra pod that a rollout starts: ${lacking}. The restart then stalls until you free some or delete the old pod, unless it displaces other pods.`,
       policy === 'System' &&
         !workloads.some(({ system }) => system === 'network') && [
           'The restart policy system matches no CNI or kube-proxy.',

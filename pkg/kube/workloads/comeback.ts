@@ -1,3 +1,4 @@
+import { quantityOf } from '../nodes/resources.ts';
 import type { KubeObject, PodObject, WorkloadObject } from '../objects.ts';
 import { type KubeClient, pathOf } from '../transport/client.ts';
 import { withDryRun } from '../transport/dry-run.ts';
@@ -22,6 +23,9 @@ export interface NoComeback {
   readonly text: string;
 }
 
+/** What a new pod would meet. `quota-full`: it is admitted, but only once an old pod is gone. */
+export type Trial = NoComeback | 'quota-full' | undefined;
+
 type Template = WorkloadObject['spec']['template'];
 
 const TEMPLATE_OWNERS = ['ReplicaSet', 'StatefulSet', 'DaemonSet'];
@@ -34,7 +38,7 @@ export async function whyPodCannotReturn(client: KubeClient, pod: PodObject): Pr
     owner?.apiVersion === 'apps/v1' && TEMPLATE_OWNERS.includes(owner.kind)
       ? await find<WorkloadObject>(client, ['apis', 'apps', 'v1'], namespace, owner.kind, owner.name)
       : undefined;
-  return await whyNoComeback(client, [pod], controller);
+  return lossIn(await tryPods(client, [pod], controller));
 }
 
 /** Why the pods of a workload would not come back from its current template. */
@@ -43,14 +47,23 @@ export async function whyWorkloadCannotReturn(
   name: WorkloadName,
   workload: WorkloadObject,
 ): Promise<NoComeback | undefined> {
-  return await whyNoComeback(client, await podsOfWorkload(client, name, workload, (pod) => pod), workload);
+  return lossIn(await tryWorkload(client, name, workload));
 }
 
-async function whyNoComeback(
+function lossIn(trial: Trial): NoComeback | undefined {
+  return trial === 'quota-full' ? undefined : trial;
+}
+
+/** Tries a new pod from a workload's current template, and changes nothing. */
+export async function tryWorkload(client: KubeClient, name: WorkloadName, workload: WorkloadObject): Promise<Trial> {
+  return await tryPods(client, await podsOfWorkload(client, name, workload, (pod) => pod), workload);
+}
+
+async function tryPods(
   client: KubeClient,
   pods: readonly PodObject[],
   controller: WorkloadObject | undefined,
-): Promise<NoComeback | undefined> {
+): Promise<Trial> {
   const [pod] = pods;
   if (pod === undefined) return undefined;
   const { namespace = '' } = pod.metadata;
@@ -128,7 +141,7 @@ async function admissionRefusal(
   { metadata: { namespace = '', name, labels, ownerReferences } }: PodObject,
   template: Template,
   isTemplate: boolean,
-): Promise<NoComeback | undefined> {
+): Promise<Trial> {
   const metadata = {
     // Admission may depend on the name, as on a StatefulSet's ordinal. It runs before the name is found to be taken.
     name,
@@ -150,7 +163,8 @@ async function admissionRefusal(
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook')) throw error;
     // A webhook that injects a container a second time can make the copy of a running pod invalid.
     const isArtifact = !isTemplate && error.causes.some(({ field }) => field !== '');
-    if (isArtifact || fitsInFreedQuota(error.found)) return undefined;
+    if (isArtifact) return undefined;
+    if (fitsInFreedQuota(error.found)) return 'quota-full';
     const kind = error.kind === 'webhook' ? 'webhook' : 'admission';
     return { kind, text: `a new pod would be refused: ${refusalText(error)}` };
   }
@@ -168,14 +182,9 @@ export function refusalText({ found }: KubeError): string {
 function fitsInFreedQuota(refusal: string): boolean {
   const [, used, limited] = /exceeded quota: .* used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
   if (used === undefined || limited === undefined) return false;
-  const limits = limited.split(',').map(quantityOf);
-  return used.split(',').every((each, index) => quantityOf(each) <= (limits[index] ?? 0));
-}
-
-/** The number in `requests.memory=2Gi`. */
-function quantityOf(pair: string): number {
-  const [, digits, prefix = ' ', binary] = /=(.+?)(?:([mkKMGTPE])(i)?)?$/.exec(pair) ?? [];
-  return Number(digits) * (binary ? 1_024 : 1_000) ** ('m kMGTPE'.indexOf(prefix.replace('K', 'k')) - 1);
+  const amounts = (pairs: string): number[] => pairs.split(',').map((pair) => quantityOf(pair.replace(/.*=/, '')));
+  const limits = amounts(limited);
+  return amounts(used).every((each, index) => each <= (limits[index] ?? 0));
 }
 
 async function find<T>(

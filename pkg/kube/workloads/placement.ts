@@ -1,3 +1,4 @@
+import { createRoomReader, unpredictable } from '../nodes/room.ts';
 import type { NodeObject, NodeTerms, PodSpec, WorkloadObject } from '../objects.ts';
 import { selects } from '../selectors.ts';
 import { type KubeClient, pathOf } from '../transport/client.ts';
@@ -5,7 +6,7 @@ import { isKubeError } from '../transport/errors.ts';
 import { listAll } from '../transport/lists.ts';
 import { type WorkloadName, wantedPods } from './workloads.ts';
 
-/** Answers where the pods of a workload can run. It ignores resources and the pods of other workloads. */
+/** Answers where the pods of a workload can run. Only `lacksRoom` considers resources and other workloads. */
 export interface Placement {
   /**
    * Names what would deadlock a rollout that starts each new pod before it stops the old one: something that the old
@@ -14,6 +15,8 @@ export interface Placement {
   contendedBy(name: WorkloadName, workload: WorkloadObject): Promise<string | undefined>;
   /** Whether a new pod of the workload may be scheduled to this node. */
   takes(node: string, workload: WorkloadObject): Promise<boolean>;
+  /** Predicts whether one more pod would not fit. A DaemonSet needs that room on each of its nodes. */
+  lacksRoom(name: WorkloadName, workload: WorkloadObject): Promise<boolean>;
 }
 
 /** Lists the Nodes at most once, and only if an answer needs them. */
@@ -23,6 +26,7 @@ export function createPlacement(client: KubeClient): Placement {
     listing ??= listAll<NodeObject>(client, { path: pathOf('api', 'v1', 'nodes'), doing: 'list the Nodes' });
     return (await listing).items.filter((node) => fits(template.spec ?? {}, node));
   }
+  const leftOver = createRoomReader(client);
   return {
     async contendedBy(name, workload) {
       if (!startsNewPodFirst(name.kind, workload)) return undefined;
@@ -39,6 +43,15 @@ export function createPlacement(client: KubeClient): Placement {
       return keys.some((key) => domains(key) <= wanted) ? 'place' : undefined;
     },
     takes: async (node, workload) => (await nodesFor(workload)).some(({ metadata }) => metadata.name === node),
+    async lacksRoom({ kind }, workload) {
+      const { spec = {} } = workload.spec.template;
+      const nodes = (await nodesFor(workload).catch(unpredictable)) ?? [];
+      const pods =
+        kind === 'DaemonSet'
+          ? nodes.map((own) => ({ spec, suits: (node: NodeObject) => node === own }))
+          : [{ spec, suits: (node: NodeObject) => !node.spec.unschedulable }];
+      return (await leftOver(pods, nodes)).length > 0;
+    },
   };
 }
 
