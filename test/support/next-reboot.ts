@@ -16,6 +16,7 @@ export async function decideReboot(
   const workloads = await readRebootWorkloads(client, node, status, {
     now: Date.parse(ago(0)),
     cache,
+    room: {},
     asksEveryPod: true,
   });
   const { operation, ...rest } = anObservation({

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { clientOf, replicasOf } from '../../../test/builders/replicas.ts';
+import { clientOf, replicasOf, sized } from '../../../test/builders/replicas.ts';
 import { ago } from '../../../test/builders/rotation.ts';
 import { decideReboot } from '../../../test/support/next-reboot.ts';
 import { aDrain, altered, terminating } from '../../../test/support/stepped-drain.ts';
+import { readRebootWorkloads } from './reboot.ts';
 
 const DNS = replicasOf('dns', 'R1', { spec: { nodeSelector: { host: 'cp1' } } });
 const CLAIM = { volumes: [{ persistentVolumeClaim: { claimName: 'data' } }] };
@@ -167,5 +168,58 @@ describe('a terminating pod on the next node', () => {
     const readyBefore = [{ owner: `default/${owner}`, ready: 3 }];
     const decision = await decideReboot(clientOf(...parts), 'cp2', { status: { readyBefore, ...status } });
     expect(decision.effect?.kind ?? decision.kind).toBe(step);
+  });
+});
+
+describe('a pod that may find no room', () => {
+  const big = (layout) => fresh(replicasOf('big', layout, sized(9)));
+  const running = (workload) => withStatus(workload, { containerStatuses: [{ state: { running: {} } }] });
+
+  it('moves after the others, and before a tied pod', async () => {
+    const drain = aDrain();
+    expect(await drain.steps(2, [big('R1'), db('R1'), DNS])).toEqual(['cordon', 'evict db-0']);
+    expect(await drain.step([big('R1'), db('s2'), DNS])).toBe('wait');
+    expect(await drain.step([big('R1'), db('R2'), DNS])).toBe('evict big-0');
+    expect(drain.status.tiedWorkloads).toBeUndefined();
+    expect(await drain.step([big('p'), db('R2'), DNS])).toBe('evict dns-0');
+  });
+
+  it.each([
+    ['has started', running(db('s2 R2 R3')), 0],
+    ['has had five minutes', db('s2 R2 R3'), 301],
+  ])('moves once a replica that was slow to stop %s', async (_what, moved, seconds) => {
+    const drain = aDrain();
+    await drain.steps(2, [big('R1'), db('R1 R2 R3')]);
+    drain.pass(400);
+    expect(await drain.step([big('R1'), db('s2 R2 R3')])).toBe('wait');
+    drain.pass(seconds);
+    expect(await drain.step([big('R1'), moved])).toBe('evict big-0');
+  });
+
+  it('keeps its turn, in case the prediction is wrong', async () => {
+    const drain = aDrain();
+    expect(await drain.steps(2, [big('R1 R1 R2')])).toEqual(['cordon', 'evict big-0']);
+    expect(await drain.step([running(big('s3 R1 R2'))])).toBe('wait');
+    expect(await drain.step([big('R3 R1 R2')])).toBe('evict big-1');
+  });
+
+  it('is not held back while another workload is down until the reboot', async () => {
+    const drain = aDrain();
+    await drain.steps(2, [big('R1'), db('R1'), web('R1')]);
+    expect(await drain.step([big('R1'), db('p'), web('R1')])).toBe('evict big-0 web-0');
+  });
+
+  it('does not wait for a primary that may be waiting for it', async () => {
+    const pair = replicasOf('pg', 'R1 R1', { spec: (index) => sized(index * 9).spec });
+    const guarded = altered(pair, { metadata: { labels: { guarded: 'yes' } } });
+    expect(await aDrain().steps(2, [guarded])).toEqual(['cordon', 'evict pg-1']);
+  });
+
+  it('is predicted once', async () => {
+    const options = { now: Date.parse(ago(0)), room: {} };
+    const read = (...parts) =>
+      readRebootWorkloads(clientOf(replicasOf('app', 'R1', sized(1)), ...parts), 'cp1', {}, options);
+    expect((await read(big('R2 R3'))).pods).toMatchObject([{ lacksRoom: true, isTied: false }]);
+    expect((await read()).pods).toMatchObject([{ lacksRoom: true }]);
   });
 });

@@ -1,6 +1,11 @@
 import type { CaRotationStatus, OperationSpec } from '../../../api/v1alpha1/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { readPodsAtStake, type StakeCache, type StakeOptions } from '../../../pkg/kube/nodes/drain-workloads.ts';
+import {
+  type RoomCache,
+  readPodsAtStake,
+  type StakeCache,
+  type StakeOptions,
+} from '../../../pkg/kube/nodes/drain-workloads.ts';
 import { readOutages, readReadiness } from '../../../pkg/kube/nodes/readiness.ts';
 import { createMemberReader } from '../../../pkg/kube/workloads/members.ts';
 import { drainsNodes } from '../../rotation/drain/policy.ts';
@@ -22,6 +27,8 @@ const CHECKS_VALID_MS = 25_000;
 const RECOVERING_MS = 3_600_000;
 
 const caches = new WeakMap<Memory, { readonly at: number; readonly pods: StakeCache }>();
+
+const rooms = new WeakMap<Memory, RoomCache & { readonly drainStartedAt: string }>();
 
 const leaders = new WeakMap<Memory, LeaderWatch>();
 
@@ -50,6 +57,7 @@ async function readReboot(input: ObserveInput, { observation, aheadMs }: Observe
     now: wallTime({ now, aheadMs }),
     clockAheadMs: Math.min(0, aheadMs) + Math.min(0, ...offsets),
     cache: cacheOf(input),
+    room: isCareful ? roomOf(input, status) : undefined,
     asksEveryPod: isCareful,
     isOnlyNode: machines.length === 1,
   };
@@ -72,12 +80,18 @@ async function readReboot(input: ObserveInput, { observation, aheadMs }: Observe
 export async function readRebootWorkloads(
   client: KubeClient,
   node: string | undefined,
-  { takenDown = [], readyBefore = [], drainStartedAt, stoppedWorkload, tiedWorkloads: tied }: Partial<CaRotationStatus>,
+  status: Partial<CaRotationStatus>,
   { spec, ...options }: StakeOptions & { readonly spec?: OperationSpec },
 ): Promise<RebootWorkloads> {
+  const { takenDown = [], readyBefore = [], drainStartedAt, stoppedWorkload, tiedWorkloads: tied } = status;
   const isDraining = drainStartedAt !== undefined;
   const emptied = [...takenDown, stoppedWorkload].flatMap((each) => (each ? { owner: each.owner, ready: 1 } : []));
-  const stopped = new Map([...emptied, ...readyBefore].map((each) => [each.owner, each]));
+  // A single node ends a stage without waiting, so by its next reboot only the records have the counts.
+  const records = (options.isOnlyNode && !isDraining && status.workloads) || [];
+  const earlier = records.flatMap(({ owner, readyBefore: ready, apiVersion }) =>
+    ready ? { owner, ready, apiVersion } : [],
+  );
+  const stopped = new Map([...emptied, ...earlier, ...readyBefore].map((each) => [each.owner, each]));
   const [{ now }, membersIn] = [options, createMemberReader(client)];
   const [readiness, down] = await Promise.all([
     node === undefined || isDraining ? undefined : readReadiness(client, node, membersIn, now),
@@ -96,6 +110,13 @@ function cacheOf({ memory, ports }: ObserveInput): StakeCache {
   const pods: StakeCache = { comebacks: new Map(), volumes: new Map(), evictable: new Set() };
   caches.set(memory, { at, pods });
   return pods;
+}
+
+/** Each drain has one prediction, so that its order does not change while pods are on their way. */
+function roomOf({ memory }: ObserveInput, { drainStartedAt }: CaRotationStatus): RoomCache | undefined {
+  if (drainStartedAt === undefined) return undefined;
+  if (rooms.get(memory)?.drainStartedAt !== drainStartedAt) rooms.set(memory, { drainStartedAt });
+  return rooms.get(memory);
 }
 
 function leadersOf({ memory, ports }: ObserveInput): LeaderWatch {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { aMeta } from '../../../test/builders/kube-objects.ts';
-import { budgetFor, clientOf, replicasOf } from '../../../test/builders/replicas.ts';
+import { budgetFor, clientOf, replicasOf, sized } from '../../../test/builders/replicas.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
 import { noteText } from '../../rotation/notes.ts';
 import { drainWarnings } from './drain-warnings.ts';
@@ -166,4 +166,20 @@ it.each([
 
   const results = await checkKubernetes({ view, request: { targets: ['etcd'] }, plan: { podsToRestart: [] }, now: 0 });
   expect(results.find(({ change }) => change === 'drain').found).toHaveLength(count);
+});
+
+it.each([
+  ['a single replica', [db('R1', sized(9))], /^Other nodes may have no room for pods of \S+db\. .*other pods\.$/],
+  ['every replica', [db('R1 R1', sized(9))], /no room.*stop every replica of \S+db\.$/],
+  ['a majority', [db('R1 R1 R2', sized(9))], /^Other nodes.*take the majority from \S+db\.$/],
+  ['a minority', [db('R1 R2 R3', sized(5))], /^Other nodes.*other pods\.$/],
+  [
+    'the lower priority',
+    [replicasOf('app', 'R1', sized(5)), db('R1 R1', sized(5, { priority: 1 }))],
+    /no room for pods of default\/app\./,
+  ],
+])('a rotation plan warns that there may be no room for %s', async (_what, parts, warning) => {
+  expect(await warned(parts)).toMatch(warning);
+  expect(await warned(parts, { drain: 'Never' })).not.toContain('room');
+  expect(await warned(parts, {}, Infinity, ['cp1', 'cp2', 'cp3'])).not.toContain('room');
 });

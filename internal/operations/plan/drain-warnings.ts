@@ -21,6 +21,7 @@ import { workloadNames } from '../../rotation/workloads/names.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import { roomWarning } from './room-warning.ts';
 
 /** The usual wait for the controllers before a cordon. It takes two readings, and longer if a leader is new. */
 const USUAL_LEADERS_MS = 5_000;
@@ -46,7 +47,7 @@ export async function drainWarnings(
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const nodes = (rebootsWorkers ? machines : planes).map(({ name }) => name);
   const servers = { session, ask: planes.filter(({ talos }) => talos.known) };
-  const options = { now, isOnlyNode: machines.length === 1 };
+  const options = { now, isOnlyNode: machines.length === 1, room: drainsNodes(observation) ? {} : undefined };
   const [listed, storage] = await Promise.all([
     viaAny(servers, (client) => podsOnNodes(client, nodes)),
     operation.spec.ignoreStorage?.includes('all')
@@ -106,7 +107,9 @@ function outageNotes(observation: Observation, { pods, blocking }: Stakes, spare
       return cost === 'degraded' && !blocking.degraded.includes(pod) ? 'majority' : cost;
     },
   );
-  const expected = (outage ?? []).filter(({ node }) => !spared.includes(node));
+  const reboots = ({ node }: DrainedPod): boolean => !spared.includes(node);
+  const lacking = pods.filter((pod) => pod.lacksRoom && pod.replicas && wayOf(operation, pod) === 'moves');
+  const expected = (outage ?? []).filter((pod) => reboots(pod) && !lacking.includes(pod));
   const { moving, waiting } = Object.groupBy(expected, (pod) =>
     wayOf(operation, pod) === 'moves' ? 'moving' : 'waiting',
   );
@@ -121,6 +124,7 @@ function outageNotes(observation: Observation, { pods, blocking }: Stakes, spare
       ],
       majority && `These workloads have no majority while a node reboots: ${readyText(majority)}.`,
     ),
+    ...roomWarning(lacking.filter(reboots)),
     ...notes(
       'check',
       sealed.length > 0 &&

@@ -1,4 +1,4 @@
-import { type Context, elapsedSince } from '../context.ts';
+import type { Context } from '../context.ts';
 import { blockedBy, type Decision, updateStatus, waitFor } from '../decision.ts';
 import { unreadable } from '../hold.ts';
 import { someNames } from '../names.ts';
@@ -6,10 +6,9 @@ import { workloadsOf } from '../reboot/model.ts';
 import { shownName, workloadNames } from '../workloads/names.ts';
 import { evict, keptDown } from './evict.ts';
 import type { DrainedPod, Outage } from './model.ts';
-import { isDownUntilReboot, returning } from './moves.ts';
+import { isDownUntilReboot, unstarted } from './moves.ts';
 import { oldPodsOf } from './old-pods.ts';
-import { shorterTimeoutMs } from './policy.ts';
-import { hasReached, isLate, progressOf } from './progress.ts';
+import { isLate, isStartOverdue, progressOf } from './progress.ts';
 import { holdsMajority } from './replicas.ts';
 import { holdsStorageForGood } from './stuck-pods.ts';
 import { type Ways, wayOf } from './ways.ts';
@@ -55,14 +54,12 @@ export function drain(context: Context, name: string): Decision | undefined {
  * waits for the node ends this, and so does the drain's timeout.
  */
 function movedPodsStart(context: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Decision | undefined {
-  const awaited = returning(context, down).filter((each) => !hasReached(each, 'started', 'unplaced'));
+  const awaited = unstarted(context, down);
   if (awaited.length === 0 || down.some((each) => isDownUntilReboot(context, each))) return undefined;
   const message = `waiting for moved pods to start: ${workloadNames(awaited.map(({ owner }) => owner))}`;
   const progress = progressOf(context, pods, down);
   if (progress !== undefined) return updateStatus(REASON, message, progress);
-  const { drainStartedAt, drainProgressAt = drainStartedAt } = context.status;
-  const limitMs = shorterTimeoutMs(context.observation.operation, context.settings);
-  return elapsedSince(context, drainProgressAt) > limitMs ? undefined : waitFor({ reason: REASON, message });
+  return isStartOverdue(context) ? undefined : waitFor({ reason: REASON, message });
 }
 
 /** A pod that only the node's listing shows, because it came or went between two reads. */

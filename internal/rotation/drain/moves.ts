@@ -3,6 +3,7 @@ import type { Context } from '../context.ts';
 import type { StatusPatch } from '../decision.ts';
 import { wallTime } from '../wall-time.ts';
 import type { DrainedPod, Outage } from './model.ts';
+import { hasReached } from './progress.ts';
 import { majorityOf } from './replicas.ts';
 import { wayOf } from './ways.ts';
 import { isExpendable } from './workloads.ts';
@@ -78,6 +79,11 @@ export function returning(context: Context, down: readonly Outage[]): Outage[] {
       status.takenDown?.some((each) => each.owner === owner) &&
       !isExpendable(observation.operation, owner),
   );
+}
+
+/** Those of the returning workloads whose volumes may not have moved yet. */
+export function unstarted(context: Context, down: readonly Outage[]): Outage[] {
+  return returning(context, down).filter((each) => !hasReached(each, 'started', 'unplaced'));
 }
 
 /** Whether a workload has no ready pod, and only the drained node can run a new one. */

@@ -5,7 +5,7 @@ import type { StatusPatch } from '../decision.ts';
 import type { MachineObservation } from '../observation.ts';
 import { isUrgent } from '../workloads/restart.ts';
 import type { DrainedPod, Outage } from './model.ts';
-import { drainTimeoutMs } from './policy.ts';
+import { drainTimeoutMs, shorterTimeoutMs } from './policy.ts';
 
 /** How long a pod may use its grace period, unless the drain's timeout is longer. */
 const LONGEST_STOP_MS = 3_600_000;
@@ -67,6 +67,12 @@ export function progressOf(
 /** How many of a node's pods have not stopped. */
 export function podsLeft(pods: readonly DrainedPod[]): number {
   return pods.filter(({ hasStopped }) => !hasStopped).length;
+}
+
+/** Whether the moved pods have had their time to start. */
+export function isStartOverdue(context: Context): boolean {
+  const { drainStartedAt, drainProgressAt = drainStartedAt } = context.status;
+  return elapsedSince(context, drainProgressAt) > shorterTimeoutMs(context.observation.operation, context.settings);
 }
 
 /** How far a drain is past its deadline. Negative before then. */

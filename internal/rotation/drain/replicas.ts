@@ -15,12 +15,15 @@ export function majorityOf(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-/** The cost to a pod's workload, if any. Without `takesTurns`, all its pods on the node stop together. */
-export function costOf({ replicas }: DrainedPod, takesTurns = true): Cost | undefined {
+/**
+ * The cost to a pod's workload, if any. Without `takesTurns`, all its pods on the node stop together. `unplaced` of
+ * them find no other node although they are not tied.
+ */
+export function costOf({ replicas }: DrainedPod, takesTurns = true, unplaced = 0): Cost | undefined {
   if (!replicas?.here.some(({ isReady }) => isReady)) return undefined;
   const { size, ready, here, isStateful } = replicas;
   const downAtOnce = (pods: Replicas['here']): number =>
-    Math.max(1, pods.filter(({ isTied }) => isTied || !takesTurns).length);
+    Math.min(pods.length, Math.max(1, unplaced + pods.filter(({ isTied }) => isTied || !takesTurns).length));
   const left = ready - downAtOnce(here.filter(({ isReady }) => isReady));
   const majority = majorityOf(size);
   if (left === 0) return 'outage';

@@ -1,20 +1,18 @@
 import type { Context } from '../context.ts';
 import { isUrgent } from '../workloads/restart.ts';
 import type { DrainedPod, Outage } from './model.ts';
-import { nextMoves, type Round, returning } from './moves.ts';
+import { isDownUntilReboot, nextMoves, type Round, returning, unstarted } from './moves.ts';
 import { shorterTimeoutMs } from './policy.ts';
+import { isStartOverdue, progressOf } from './progress.ts';
 import type { Ways } from './ways.ts';
 import { isExpendable } from './workloads.ts';
 
 /** The order of a drain. Nothing that needs the node stops until the rest have moved, and are back. */
-export function nextRound(
-  context: Context,
-  { moves = [], last = [], storage = [] }: Ways,
-  down: readonly Outage[],
-): Round {
+export function nextRound(context: Context, ways: Ways, down: readonly Outage[]): Round {
+  const { moves = [], last = [], storage = [] } = ways;
   const { operation } = context.observation;
   if (isUrgent(operation)) return { going: [...moves, ...last, ...storage] };
-  if (moves.length > 0) return nextMoves(context, moves, down);
+  if (moves.length > 0) return movesByRoom(context, ways, down);
   const awaited = returning(context, down);
   if (awaited.length > 0) return { going: [], awaited };
   // From here on nothing is awaited, because a workload that has moved may need one that is about to stop.
@@ -31,4 +29,22 @@ export function nextRound(
   // The others keep running while these use their grace periods.
   const slow = last.filter(({ graceMs }) => graceMs > shorterTimeoutMs(operation, context.settings));
   return { going: slow.length > 0 ? slow : last, mark };
+}
+
+/**
+ * Pods that may find no room move last, because they would be down for the rest of the drain. Once another workload is
+ * down until the reboot, holding them back would prolong that outage.
+ */
+function movesByRoom(context: Context, ways: Ways, down: readonly Outage[]): Round {
+  const { moves: pods = [] } = ways;
+  const owners = new Set(pods.filter(({ lacksRoom }) => lacksRoom).map(({ owner }) => owner));
+  if (owners.size === 0 || down.some((each) => isDownUntilReboot(context, each))) return nextMoves(context, pods, down);
+  // An operator may refuse to free a primary until its other pods have moved.
+  const first = pods.filter(({ lacksRoom, refusal, owner }) => !lacksRoom && !(refusal && owners.has(owner)));
+  if (first.length > 0) return nextMoves(context, first, down);
+  const round = nextMoves(context, pods, down);
+  // The reboot does not wait for moved pods while one of these is down, so that wait comes first.
+  const awaited = [...new Set([...(round.awaited ?? []), ...unstarted(context, down)])];
+  const isOverdue = isStartOverdue(context) && !progressOf(context, Object.values(ways).flat(), down);
+  return awaited.length === 0 || isOverdue ? round : { going: [], awaited };
 }

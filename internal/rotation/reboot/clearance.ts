@@ -3,7 +3,7 @@ import { type Context, type KnownMachine, timestamp } from '../context.ts';
 import { type Decision, updateStatus } from '../decision.ts';
 import { workloadsSurvive } from '../drain/obstacles.ts';
 import type { MachineObservation } from '../observation.ts';
-import { lapsesPassed, workloadsReturned } from './readiness.ts';
+import { lapsesPassed, onlyNodeRecovered, workloadsReturned } from './readiness.ts';
 import { storageRecovered } from './storage.ts';
 
 /** Whether the status names this boot of the node as the next to end. */
@@ -23,6 +23,7 @@ export function clearance(context: Context, machine: KnownMachine): Decision | u
     return (
       storageRecovered(context, status.nextReboot) ??
       workloadsReturned(context) ??
+      onlyNodeRecovered(context) ??
       lapsesPassed(context, status.nextReboot.since) ??
       workloadsSurvive(context, name)
     );

@@ -14,6 +14,9 @@ import { type RebootWorkloads, workloadsOf } from './model.ts';
 /** How long after a reboot a leak response waits for the workloads that it stopped. */
 const URGENT_MS = 90_000;
 
+/** How long after a reboot a single node waits for its workloads, if another reboot follows. */
+const ONLY_NODE_MS = 300_000;
+
 /** Before Kubernetes 1.35, a kubelet that a new config restarts reports its pods as unready until their next probe. */
 const LAPSE_MS = 30_000;
 
@@ -30,10 +33,7 @@ export function workloadsReturned(context: Context): Decision | undefined {
   if (reading === undefined || observation.machines.length === 1) return undefined;
   if (!reading.known)
     return isUrgent(operation) ? undefined : unreadable(context, 'the workloads that reboots stop', reading);
-  const down = reading.value.down.filter(
-    (each) =>
-      !isSkippedBy(operation.spec.skipWorkloads, each.owner) && !isLeftToDrain(context, reading.value.pods, each),
-  );
+  const down = awaitedOf(context);
   if (down.length === 0) return undefined;
   const blocker = notBack(context, down);
   if (isUrgent(operation))
@@ -41,6 +41,21 @@ export function workloadsReturned(context: Context): Decision | undefined {
   // Pods may start one after another, as those of an ordered StatefulSet do, so each gets the whole deadline.
   const progress = [`with ${down.reduce((sum, { missing }) => sum + missing, 0)} pods missing`];
   return waitAtMost(context, blocker, { limitMs: settings.drainDeadlineMs, recheckAfterMs: RECHECK_MS, progress });
+}
+
+/** Lets the workloads of a single node start before its next reboot, so that two outages do not join. It never blocks. */
+export function onlyNodeRecovered(context: Context): Decision | undefined {
+  const { operation, machines } = context.observation;
+  const isRecent = elapsedSince(context, context.status.etcdRebootEndedAt) < ONLY_NODE_MS;
+  if (machines.length > 1 || !isRecent || isUrgent(operation)) return undefined;
+  const down = awaitedOf(context);
+  return down.length > 0 ? waitFor(notBack(context, down)) : undefined;
+}
+
+function awaitedOf(context: Context): Outage[] {
+  const { pods, down } = workloadsOf(context.observation);
+  const { skipWorkloads } = context.observation.operation.spec;
+  return down.filter((each) => !isSkippedBy(skipWorkloads, each.owner) && !isLeftToDrain(context, pods, each));
 }
 
 /**

@@ -21,8 +21,9 @@ import { type BudgetVerdict, readBudgets } from './budgets.ts';
 import { bypassesCordon, planDrain } from './drain-plan.ts';
 import { holdsStorage } from './drain-risks.ts';
 import { type Replicas, readReplicas } from './replicas.ts';
+import { createRoomReader } from './room.ts';
 import { type LastCopies, readLastCopies } from './storage-health.ts';
-import { createTieReader, type TieReader } from './ties.ts';
+import { createDestinationReader, type DestinationReader, type TieReader, tiesBy } from './ties.ts';
 import { type PodVolume, readVolumes } from './volumes.ts';
 
 /** A pod on a node that is to be drained, and what stopping it means for its workload. */
@@ -35,6 +36,8 @@ export interface PodAtStake extends Omit<BudgetVerdict, 'kind'>, PodStop {
   readonly state: PodState;
   /** No other node would run it. That is also true of a pod without a controller. */
   readonly isTied: boolean;
+  /** It is not tied, but the other nodes may have no room for it. This is only a prediction; see `room.ts`. */
+  readonly lacksRoom?: boolean;
   readonly bypassesCordon?: boolean;
   /** Another pod on this node owns it, and takes it along when it leaves. */
   readonly followsOwner?: boolean;
@@ -66,6 +69,11 @@ export interface StakeCache {
   readonly evictable?: Set<string>;
 }
 
+/** The pods that lack room, as `namespace/name`, once that has been predicted. */
+export interface RoomCache {
+  lacking?: ReadonlySet<string>;
+}
+
 /** Options for `readPodsAtStake`. */
 export interface StakeOptions {
   /** In ms since the epoch. */
@@ -81,6 +89,8 @@ export interface StakeOptions {
   /** See `BudgetOptions`. */
   readonly asksEveryPod?: boolean;
   readonly cache?: StakeCache;
+  /** Asks for `lacksRoom`. */
+  readonly room?: RoomCache | undefined;
   readonly membersIn?: MemberReader;
 }
 
@@ -103,13 +113,14 @@ export async function examinePods(
   all: readonly PodObject[],
   options: StakeOptions,
 ): Promise<PodAtStake[]> {
-  const { now, clockAheadMs = 0, isOnlyNode = false, asksEveryPod, unplaced, tied } = options;
+  const { now, clockAheadMs = 0, isOnlyNode = false, asksEveryPod, unplaced, tied, room } = options;
   const { membersIn = createMemberReader(client) } = options;
   const { comebacks, volumes, evictable }: StakeCache = options.cache ?? { comebacks: new Map(), volumes: new Map() };
   const evicted = new Set(planDrain(all).evict.map(({ uid }) => uid));
   const pods = all.filter((pod) => evicted.has(pod.metadata.uid));
   if (pods.length === 0) return [];
-  const tieOf = createTieReader(client, membersIn, volumes);
+  const destinationsOf = createDestinationReader(client, membersIn, volumes);
+  const tieOf = tiesBy(destinationsOf);
   const ask = await readBudgets(client, { isOnlyNode, membersIn, isTied: tieOf, asksEveryPod, evictable });
   const guards = pods.filter((pod) => productOf(pod).guardsVolumesOf);
   const verdicts = new Map<PodObject, Promise<BudgetVerdict>>();
@@ -210,7 +221,32 @@ export async function examinePods(
     }
   }
   await Promise.all(Array.from({ length: NAMESPACES_AT_ONCE }, work));
-  return stakes.sort((a, b) => (a.pod < b.pod ? -1 : 1));
+  stakes.sort((a, b) => (a.pod < b.pod ? -1 : 1));
+  if (room) room.lacking ??= await podsWithoutRoom(client, pods, stakes, destinationsOf);
+  return stakes.map((each) => (room?.lacking?.has(each.pod) ? { ...each, lacksRoom: true } : each));
+}
+
+/** Predicts each node's drain by itself. The room goes to higher priorities, and then to the pods that leave first. */
+async function podsWithoutRoom(
+  client: KubeClient,
+  pods: readonly PodObject[],
+  stakes: readonly PodAtStake[],
+  destinationsOf: DestinationReader,
+): Promise<Set<string>> {
+  const [leftOver, lacking] = [createRoomReader(client), new Set<string>()];
+  const objects = new Map(pods.map((pod) => [`${pod.metadata.namespace}/${pod.metadata.name}`, pod]));
+  const movable = stakes
+    .filter(({ isTied, state }) => !isTied && (state === 'ready' || state === 'starting'))
+    .sort((a, b) => Number(a.replicas?.ready === 1) - Number(b.replicas?.ready === 1));
+  for (const own of Map.groupBy(movable, ({ node }) => node).values()) {
+    const reads = own.flatMap(({ pod }) => {
+      const object = objects.get(pod);
+      return object ? destinationsOf(object).then((found) => ({ ...found, pod })) : [];
+    });
+    const moving = (await Promise.all(reads)).sort((a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0));
+    for (const { pod } of await leftOver(moving, moving[0]?.nodes ?? [])) lacking.add(pod);
+  }
+  return lacking;
 }
 
 function lossOf(mayBeDeleted: boolean, found: NoComeback | undefined): string | undefined {

@@ -6,6 +6,7 @@ import type { MemberReader } from '../workloads/members.ts';
 import { fits, hostPortsOf, isAmong } from '../workloads/placement.ts';
 import { traitsOf } from '../workloads/pod-traits.ts';
 import { isPinned } from './drain-plan.ts';
+import type { NewPod } from './room.ts';
 import { type PodVolume, readVolumes } from './volumes.ts';
 
 /**
@@ -20,6 +21,23 @@ export function createTieReader(
   membersIn: MemberReader,
   known: Map<string, PodVolume[]> = new Map(),
 ): TieReader {
+  return tiesBy(createDestinationReader(client, membersIn, known));
+}
+
+/** The Nodes, and the test for those that could run a pod's replacement if they have room. */
+export type DestinationReader = (pod: PodObject) => Promise<NewPod & { readonly nodes: readonly NodeObject[] }>;
+
+/** A pod is tied if it has no destination. */
+export function tiesBy(destinationsOf: DestinationReader): TieReader {
+  return (pod) => destinationsOf(pod).then(({ nodes, suits }) => !nodes.some(suits));
+}
+
+/** Creates a reader for one observation, like `createTieReader`. */
+export function createDestinationReader(
+  client: KubeClient,
+  membersIn: MemberReader,
+  known: Map<string, PodVolume[]>,
+): DestinationReader {
   let listing: Promise<{ readonly items: readonly NodeObject[] }> | undefined;
 
   return async (pod) => {
@@ -31,19 +49,18 @@ export function createTieReader(
     const neighbours = others.filter((each) => each.spec.nodeName === nodeName);
     const isShared = ({ claim, isExclusive }: PodVolume): boolean =>
       isExclusive && neighbours.some((each) => traitsOf(each).claims.includes(claim));
-    if (isPinned(pod) || volumes.some(isShared)) return true;
+    if (isPinned(pod) || volumes.some(isShared)) return { spec, nodes: [], suits: () => false };
 
     listing ??= listAll<NodeObject>(client, { path: pathOf('api', 'v1', 'nodes'), doing: 'list the Nodes' });
     const { items: nodes } = await listing;
     const suitsOthers = rulesAbout(others, pod, nodes);
-    return !nodes.some(
-      (node) =>
-        node.metadata.name !== nodeName &&
-        !node.spec.unschedulable &&
-        fits(spec, node) &&
-        volumes.every((each) => isAmong(each.nodes, node)) &&
-        suitsOthers(node),
-    );
+    const suits = (node: NodeObject): boolean =>
+      node.metadata.name !== nodeName &&
+      !node.spec.unschedulable &&
+      fits(spec, node) &&
+      volumes.every((each) => isAmong(each.nodes, node)) &&
+      suitsOthers(node);
+    return { spec, nodes, suits };
   };
 }
 
