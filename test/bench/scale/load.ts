@@ -1,5 +1,5 @@
 import type { Connections } from '../../../internal/engine/index.ts';
-import type { KubeClient, KubeRequest } from '../../../pkg/kube/index.ts';
+import type { KubeClient, KubeRequest, NodeObject } from '../../../pkg/kube/index.ts';
 import { aPod, aWorkload } from '../../builders/kube-objects.ts';
 
 const PODS_PER_NODE = 100;
@@ -14,11 +14,13 @@ export interface Counts {
   talosCalls: number;
   kubernetesCalls: number;
   podsListed: number;
+  /** Lists of one worker's pods, which a drain needs to predict its room. */
+  workersListed: number;
   peakConnections: number;
 }
 
 /**
- * Counts the calls, and adds 100 pods per node to every cluster-wide pod list. Each page is parsed
+ * Counts the calls, and adds 100 pods per node to each list of the cluster's or a worker's pods. Each page is parsed
  * from JSON when it is asked for, so only what the engine keeps of them stays in memory.
  */
 export function underLoad(inner: Connections, nodes: readonly string[], counts: Counts): Connections {
@@ -43,7 +45,16 @@ export function underLoad(inner: Connections, nodes: readonly string[], counts: 
   async function request(client: KubeClient, asked: KubeRequest): Promise<unknown> {
     counts.kubernetesCalls += 1;
     if (asked.path === '/apis/apps/v1/statefulsets') return { metadata: {}, items: ownersOn(nodes) };
+    if (asked.path === '/api/v1/nodes') return withoutRoom(await client.request(asked));
     const { continue: token = `${TOKEN}0`, limit, labelSelector, fieldSelector } = asked.query ?? {};
+    const worker = nodes.indexOf(/^spec\.nodeName=(w\d+)$/.exec(String(fieldSelector))?.[1] ?? '');
+    if (asked.path === '/api/v1/pods' && worker >= 0) {
+      counts.workersListed += 1;
+      counts.podsListed += PODS_PER_NODE;
+      const { items } = await client.request<{ items: object[] }>(asked);
+      const added = Array.from({ length: PODS_PER_NODE }, (_, index) => podAt(worker + index * nodes.length, nodes));
+      return { items: [...JSON.parse(JSON.stringify(added)), ...items] };
+    }
     const isNarrow = labelSelector !== undefined || String(fieldSelector).includes('spec.nodeName=');
     if (asked.path !== '/api/v1/pods' || isNarrow || !String(token).startsWith(TOKEN)) return client.request(asked);
     const from = Number(String(token).slice(TOKEN.length));
@@ -61,6 +72,14 @@ export function underLoad(inner: Connections, nodes: readonly string[], counts: 
       const client = inner.kube(options);
       return { ...client, request: <T>(asked: KubeRequest) => request(client, asked) as Promise<T> };
     },
+  };
+}
+
+/** Makes every Node look full, so that a drain reads as many of them as it may. */
+function withoutRoom(list: { items: NodeObject[] }): object {
+  return {
+    ...list,
+    items: list.items.map((node) => ({ ...node, status: { ...node.status, allocatable: { pods: '0' } } })),
   };
 }
 

@@ -15,7 +15,7 @@ const { clock } = world;
 const store = createSimStore(world);
 const faults = createFaultPlan(world, []);
 const self = createProcess('scale');
-const counts: Counts = { talosCalls: 0, kubernetesCalls: 0, podsListed: 0, peakConnections: 0 };
+const counts: Counts = { talosCalls: 0, kubernetesCalls: 0, podsListed: 0, workersListed: 0, peakConnections: 0 };
 const names = world.machines().map(({ name }) => name);
 const connections = underLoad(createSimConnections(world, self, faults), names, counts);
 // This engine parses and renders every machine config itself, unlike the one in the fault-injection simulations.
