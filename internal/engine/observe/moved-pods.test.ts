@@ -196,6 +196,18 @@ describe('a pod that may find no room', () => {
     expect(await drain.step([big('R1'), moved])).toBe('evict big-0');
   });
 
+  it('keeps its place beside one of a higher priority, which may make its own room', async () => {
+    const vip = replicasOf('vip', 'R1', sized(9, { priority: 1 }));
+    expect(await aDrain().steps(2, [big('R1 R2'), db('R1'), vip])).toEqual(['cordon', 'evict big-0 db-0']);
+  });
+
+  it('waits for a moved replica to be ready if a tied pod would', async () => {
+    const drain = aDrain();
+    await drain.steps(2, [big('R1 R2'), db('R1 R2'), DNS]);
+    expect(await drain.step([big('R1 R2'), running(db('s3 R2')), DNS])).toBe('wait');
+    expect(await drain.step([big('R1 R2'), db('R3 R2'), DNS])).toBe('evict big-0');
+  });
+
   it('keeps its turn, in case the prediction is wrong', async () => {
     const drain = aDrain();
     expect(await drain.steps(2, [big('R1 R1 R2')])).toEqual(['cordon', 'evict big-0']);
@@ -213,6 +225,11 @@ describe('a pod that may find no room', () => {
     const pair = replicasOf('pg', 'R1 R1', { spec: (index) => sized(index * 9).spec });
     const guarded = altered(pair, { metadata: { labels: { guarded: 'yes' } } });
     expect(await aDrain().steps(2, [guarded])).toEqual(['cordon', 'evict pg-1']);
+  });
+
+  it("is a single stateful pod, if a Deployment's replica would take its room", async () => {
+    const parts = [replicasOf('app', 'R1', sized(5)), web('R1 R2', sized(5).spec)];
+    expect(await aDrain().steps(2, parts)).toEqual(['cordon', 'evict web-0']);
   });
 
   it('is predicted once', async () => {

@@ -172,6 +172,8 @@ it.each([
   ['a single replica', [db('R1', sized(9))], /^Other nodes may have no room for pods of \S+db\. .*other pods\.$/],
   ['every replica', [db('R1 R1', sized(9))], /no room.*stop every replica of \S+db\.$/],
   ['a majority', [db('R1 R1 R2', sized(9))], /^Other nodes.*take the majority from \S+db\.$/],
+  ['the last replica', [db('R1 R1', sized(5)), replicasOf('web', 'R1', sized(5))], /no room for pods of default\/db\./],
+  ['a spare replica', [db('R1 R2', sized(5)), replicasOf('web', 'R1', sized(5))], /no room for pods of default\/db\./],
   ['a minority', [db('R1 R2 R3', sized(5))], /^Other nodes.*other pods\.$/],
   [
     'the lower priority',

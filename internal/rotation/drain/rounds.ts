@@ -32,19 +32,23 @@ export function nextRound(context: Context, ways: Ways, down: readonly Outage[])
 }
 
 /**
- * Pods that may find no room move last, because they would be down for the rest of the drain. Once another workload is
- * down until the reboot, holding them back would prolong that outage.
+ * Pods that may find no room move last, because they would be down for the rest of the drain. The usual order stays:
+ * - if their priorities differ, because some may preempt, and the rest would still be down while those start;
+ * - once another workload is down until the reboot, because holding them back would prolong that outage.
  */
 function movesByRoom(context: Context, ways: Ways, down: readonly Outage[]): Round {
-  const { moves: pods = [] } = ways;
-  const owners = new Set(pods.filter(({ lacksRoom }) => lacksRoom).map(({ owner }) => owner));
-  if (owners.size === 0 || down.some((each) => isDownUntilReboot(context, each))) return nextMoves(context, pods, down);
+  const { moves: pods = [], last } = ways;
+  const lacking = pods.filter(({ lacksRoom, mayPreempt }) => lacksRoom && !mayPreempt);
+  if (lacking.length === 0 || down.some((each) => isDownUntilReboot(context, each)))
+    return nextMoves(context, pods, down);
+  const owners = new Set(lacking.map(({ owner }) => owner));
   // An operator may refuse to free a primary until its other pods have moved.
   const first = pods.filter(({ lacksRoom, refusal, owner }) => !lacksRoom && !(refusal && owners.has(owner)));
   if (first.length > 0) return nextMoves(context, first, down);
   const round = nextMoves(context, pods, down);
-  // The reboot does not wait for moved pods while one of these is down, so that wait comes first.
-  const awaited = [...new Set([...(round.awaited ?? []), ...unstarted(context, down)])];
+  // Whatever the tied pods or the reboot would wait for comes first.
+  const moved = last ? returning(context, down) : unstarted(context, down);
+  const awaited = [...new Set([...(round.awaited ?? []), ...moved])];
   const isOverdue = isStartOverdue(context) && !progressOf(context, Object.values(ways).flat(), down);
   return awaited.length === 0 || isOverdue ? round : { going: [], awaited };
 }

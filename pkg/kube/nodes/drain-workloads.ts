@@ -20,10 +20,10 @@ import { productOf } from '../workloads/signs.ts';
 import { type BudgetVerdict, readBudgets } from './budgets.ts';
 import { bypassesCordon, planDrain } from './drain-plan.ts';
 import { holdsStorage } from './drain-risks.ts';
+import { podsWithoutRoom } from './drain-room.ts';
 import { type Replicas, readReplicas } from './replicas.ts';
-import { createRoomReader } from './room.ts';
 import { type LastCopies, readLastCopies } from './storage-health.ts';
-import { createDestinationReader, type DestinationReader, type TieReader, tiesBy } from './ties.ts';
+import { createDestinationReader, type TieReader, tiesBy } from './ties.ts';
 import { type PodVolume, readVolumes } from './volumes.ts';
 
 /** A pod on a node that is to be drained, and what stopping it means for its workload. */
@@ -38,6 +38,9 @@ export interface PodAtStake extends Omit<BudgetVerdict, 'kind'>, PodStop {
   readonly isTied: boolean;
   /** It is not tied, but the other nodes may have no room for it. This is only a prediction; see `room.ts`. */
   readonly lacksRoom?: boolean;
+  /** The pods that lack room differ in priority, so some may preempt others and start after all. */
+  readonly mayPreempt?: boolean;
+  readonly priority?: number | undefined;
   readonly bypassesCordon?: boolean;
   /** Another pod on this node owns it, and takes it along when it leaves. */
   readonly followsOwner?: boolean;
@@ -69,9 +72,9 @@ export interface StakeCache {
   readonly evictable?: Set<string>;
 }
 
-/** The pods that lack room, as `namespace/name`, once that has been predicted. */
+/** The priorities of the pods that lack room, by `namespace/name`, once that has been predicted. */
 export interface RoomCache {
-  lacking?: ReadonlySet<string>;
+  lacking?: ReadonlyMap<string, number>;
 }
 
 /** Options for `readPodsAtStake`. */
@@ -196,6 +199,7 @@ export async function examinePods(
       owner: group?.owner ?? formerOwner(pod, await membersIn(namespace)),
       state: stateOf(pod, now),
       isTied: group !== undefined && (await tiesIn(group)(pod)),
+      priority: pod.spec.priority,
       bypassesCordon: bypassesCordon(pod),
       followsOwner: followsOwner(pod),
       startMs: startMsOf(pod),
@@ -223,30 +227,8 @@ export async function examinePods(
   await Promise.all(Array.from({ length: NAMESPACES_AT_ONCE }, work));
   stakes.sort((a, b) => (a.pod < b.pod ? -1 : 1));
   if (room) room.lacking ??= await podsWithoutRoom(client, pods, stakes, destinationsOf);
-  return stakes.map((each) => (room?.lacking?.has(each.pod) ? { ...each, lacksRoom: true } : each));
-}
-
-/** Predicts each node's drain by itself. The room goes to higher priorities, and then to the pods that leave first. */
-async function podsWithoutRoom(
-  client: KubeClient,
-  pods: readonly PodObject[],
-  stakes: readonly PodAtStake[],
-  destinationsOf: DestinationReader,
-): Promise<Set<string>> {
-  const [leftOver, lacking] = [createRoomReader(client), new Set<string>()];
-  const objects = new Map(pods.map((pod) => [`${pod.metadata.namespace}/${pod.metadata.name}`, pod]));
-  const movable = stakes
-    .filter(({ isTied, state }) => !isTied && (state === 'ready' || state === 'starting'))
-    .sort((a, b) => Number(a.replicas?.ready === 1) - Number(b.replicas?.ready === 1));
-  for (const own of Map.groupBy(movable, ({ node }) => node).values()) {
-    const reads = own.flatMap(({ pod }) => {
-      const object = objects.get(pod);
-      return object ? destinationsOf(object).then((found) => ({ ...found, pod })) : [];
-    });
-    const moving = (await Promise.all(reads)).sort((a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0));
-    for (const { pod } of await leftOver(moving, moving[0]?.nodes ?? [])) lacking.add(pod);
-  }
-  return lacking;
+  const mayPreempt = new Set(room?.lacking?.values()).size > 1;
+  return stakes.map((each) => (room?.lacking?.has(each.pod) ? { ...each, lacksRoom: true, mayPreempt } : each));
 }
 
 function lossOf(mayBeDeleted: boolean, found: NoComeback | undefined): string | undefined {
