@@ -7,22 +7,6 @@ const PLAN = 'W1 the plan names an unavoidable outage';
 
 /** The known limits of drains that meet an obstacle. */
 export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
-  'several replicas have no room elsewhere': {
-    scenario: reboots('1+1', [
-      { placement: 'large', replicas: 3 },
-      { replicas: 4, startSeconds: 120 },
-    ]),
-    rules: [PLAN],
-    when(failure) {
-      const [{ name, placement, replicas }] = failure.apps;
-      const cordonedAt = timesOf(failure, 'cp1: (cordoning it before|already cordoned)').at(-1);
-      const evictions = timesOf(failure, ` ${name}-\\S+ on cp1 stops: eviction`).filter((at) => at >= cordonedAt);
-      // Ichor took them for pods that can move, so it evicted them in turn.
-      return (
-        placement === 'large' && replicas > 1 && failure.message.startsWith('the eviction') && evictions.length > 1
-      );
-    },
-  },
   "the owner's cordon keeps out a pod that has no room elsewhere": {
     scenario: reboots('1+1', [{ placement: 'large' }], { cordoned: 'cp1' }),
     rules: ['W5 a block leaves nothing down for a cordon'],

@@ -46,7 +46,7 @@ export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
       { replicas: 3, placement: 'large', budget: { minAvailable: 1 } },
       { placement: 'pinned' },
     ]),
-    rules: ['W4 no drain begins that cannot end', 'W1 the plan names an unavoidable outage'],
+    rules: ['W4 no drain begins that cannot end'],
     when: (failure) =>
       failure.scenario.apps.some(
         ({ name, placement, budget }) =>
