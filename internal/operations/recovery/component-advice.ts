@@ -16,7 +16,7 @@ export function etcdAdvice({ etcd = [], unreadPlanes = [], incomplete }: Compare
   return [
     unreadPlanes.length > 0 &&
       `Make ${someNames(unreadPlanes)} reachable, because etcd needs a majority of its members.`,
-    `Check etcd on ${someNames(sick)} with talosctl service etcd and talosctl logs etcd.`,
+    `Check etcd on ${someNames(sick)} with talosctl -n ADDRESS service etcd and talosctl -n ADDRESS logs etcd.`,
     incomplete !== undefined && 'A member is also unhealthy while most control planes are down.',
     incomplete !== undefined && STALE_SERVICES,
   ]
@@ -32,5 +32,5 @@ export function apiServerAdvice({ notReady, silentApiServers = [], hasReadyApiSe
     return `Read the log of kube-apiserver on ${server}. If it cannot decrypt objects, add their encryption key to its config${lastResort}.`;
   }
   if (silentApiServers.length === 0) return undefined;
-  return `Check kube-apiserver on ${someNames(silentApiServers.map(({ name }) => name))}. Find its container with talosctl containers -k, and read its log with talosctl logs -k ID.`;
+  return `Check kube-apiserver on ${someNames(silentApiServers.map(({ name }) => name))}. Find its container with talosctl -n ADDRESS containers -k, and read its log with talosctl -n ADDRESS logs -k ID.`;
 }
