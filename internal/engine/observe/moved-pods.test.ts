@@ -198,14 +198,18 @@ describe('a pod that may find no room', () => {
 
   it('keeps its place beside one of a higher priority, which may make its own room', async () => {
     const vip = replicasOf('vip', 'R1', sized(9, { priority: 1 }));
-    expect(await aDrain().steps(2, [big('R1 R2'), db('R1'), vip])).toEqual(['cordon', 'evict big-0 db-0']);
+    expect(await aDrain().steps(2, [big('R1'), db('R1 R2'), vip])).toEqual(['cordon', 'evict big-0 db-0']);
   });
 
   it('waits for a moved replica to be ready if a tied pod would', async () => {
     const drain = aDrain();
-    await drain.steps(2, [big('R1 R2'), db('R1 R2'), DNS]);
-    expect(await drain.step([big('R1 R2'), running(db('s3 R2')), DNS])).toBe('wait');
-    expect(await drain.step([big('R1 R2'), db('R3 R2'), DNS])).toBe('evict big-0');
+    await drain.steps(2, [big('R1'), db('R1 R2'), DNS]);
+    expect(await drain.step([big('R1'), running(db('s3 R2')), DNS])).toBe('wait');
+    expect(await drain.step([big('R1'), db('R3 R2'), DNS])).toBe('evict big-0');
+  });
+
+  it('keeps its place if its workload can spare it, so that an autoscaler sees it early', async () => {
+    expect(await aDrain().steps(2, [big('R1 R1'), db('R1')])).toEqual(['cordon', 'evict big-0 db-0']);
   });
 
   it('keeps its turn, in case the prediction is wrong', async () => {

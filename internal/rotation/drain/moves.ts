@@ -110,7 +110,7 @@ function isSingle({ state, replicas }: DrainedPod): boolean {
 }
 
 /** An operator frees a primary only once the other pods have moved. */
-function refusedLast(pods: readonly DrainedPod[]): DrainedPod[] {
+export function refusedLast(pods: readonly DrainedPod[]): DrainedPod[] {
   return pods.toSorted((a, b) => Number(a.refusal !== undefined) - Number(b.refusal !== undefined));
 }
 

@@ -1,11 +1,14 @@
 import type { Context } from '../context.ts';
 import { isUrgent } from '../workloads/restart.ts';
 import type { DrainedPod, Outage } from './model.ts';
-import { isDownUntilReboot, nextMoves, type Round, returning, unstarted } from './moves.ts';
+import { isDownUntilReboot, nextMoves, type Round, refusedLast, returning, unstarted } from './moves.ts';
 import { shorterTimeoutMs } from './policy.ts';
 import { isStartOverdue, progressOf } from './progress.ts';
 import type { Ways } from './ways.ts';
 import { isExpendable } from './workloads.ts';
+
+/** Kubernetes' default. */
+const USUAL_GRACE_MS = 30_000;
 
 /** The order of a drain. Nothing that needs the node stops until the rest have moved, and are back. */
 export function nextRound(context: Context, ways: Ways, down: readonly Outage[]): Round {
@@ -44,11 +47,36 @@ function movesByRoom(context: Context, ways: Ways, down: readonly Outage[]): Rou
   const owners = new Set(lacking.map(({ owner }) => owner));
   // An operator may refuse to free a primary until its other pods have moved.
   const first = pods.filter(({ lacksRoom, refusal, owner }) => !lacksRoom && !(refusal && owners.has(owner)));
+  const spares = sparesOf(lacking, down);
+  // These take no room from the others. Leaving at their usual time, they also alert an autoscaler.
+  first.push(...spares.filter(({ fitsNowhere }) => fitsNowhere));
   if (first.length > 0) return nextMoves(context, first, down);
+  // The other pods without room keep running while a spare replica uses a long grace period.
+  const slow = lacking.filter(
+    (pod) => pod.graceMs > USUAL_GRACE_MS && (spares.includes(pod) || isSpareStopping(context, pod, down)),
+  );
+  if (slow.length > 0) return nextMoves(context, slow, down);
   const round = nextMoves(context, pods, down);
   // Whatever the tied pods or the reboot would wait for comes first.
   const moved = last ? returning(context, down) : unstarted(context, down);
   const awaited = [...new Set([...(round.awaited ?? []), ...moved])];
   const isOverdue = isStartOverdue(context) && !progressOf(context, Object.values(ways).flat(), down);
   return awaited.length === 0 || isOverdue ? round : { going: [], awaited };
+}
+
+/** One replica of each workload that has several, all ready. */
+function sparesOf(lacking: readonly DrainedPod[], down: readonly Outage[]): DrainedPod[] {
+  const spare = lacking.filter(
+    ({ state, owner, replicas }) =>
+      state === 'ready' &&
+      replicas !== undefined &&
+      replicas.ready >= Math.max(2, replicas.size) &&
+      !down.some((each) => each.owner === owner),
+  );
+  return [...Map.groupBy(spare, ({ owner }) => owner).values()].flatMap((own) => refusedLast(own).slice(0, 1));
+}
+
+function isSpareStopping({ status }: Context, { state, owner }: DrainedPod, down: readonly Outage[]): boolean {
+  const ready = status.readyBefore?.find((each) => each.owner === owner)?.ready ?? 1;
+  return state === 'terminating' && ready > 1 && down.some((each) => each.owner === owner && each.missing === 1);
 }

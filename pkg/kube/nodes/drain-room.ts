@@ -4,14 +4,20 @@ import type { PodAtStake } from './drain-workloads.ts';
 import { createRoomReader } from './room.ts';
 import type { DestinationReader } from './ties.ts';
 
-/** Predicts which movable pods fit on no other node, with their priorities. Each node's drain counts by itself. */
+/** A pod without room. See `PodAtStake`. */
+export interface Lack {
+  readonly priority: number;
+  readonly fitsNowhere: boolean;
+}
+
+/** Predicts which movable pods fit on no other node. Each node's drain counts by itself. */
 export async function podsWithoutRoom(
   client: KubeClient,
   pods: readonly PodObject[],
   stakes: readonly PodAtStake[],
   destinationsOf: DestinationReader,
-): Promise<Map<string, number>> {
-  const [leftOver, lacking] = [createRoomReader(client), new Map<string, number>()];
+): Promise<Map<string, Lack>> {
+  const [leftOver, lacking] = [createRoomReader(client), new Map<string, Lack>()];
   const objects = new Map(pods.map((pod) => [`${pod.metadata.namespace}/${pod.metadata.name}`, pod]));
   const movable = stakes.filter(({ isTied, state }) => !isTied && (state === 'ready' || state === 'starting'));
   for (const own of Map.groupBy(movable, ({ node }) => node).values()) {
@@ -20,7 +26,11 @@ export async function podsWithoutRoom(
       return object ? destinationsOf(object).then((found) => ({ ...found, pod })) : [];
     });
     const moving = await Promise.all(reads);
-    for (const { pod, spec } of await leftOver(moving, moving[0]?.nodes ?? [])) lacking.set(pod, spec.priority ?? 0);
+    const nodes = moving[0]?.nodes ?? [];
+    for (const each of await leftOver(moving, nodes)) {
+      const fitsNowhere = (await leftOver([each], nodes)).length > 0;
+      lacking.set(each.pod, { priority: each.spec.priority ?? 0, fitsNowhere });
+    }
   }
   return lacking;
 }

@@ -20,7 +20,7 @@ import { productOf } from '../workloads/signs.ts';
 import { type BudgetVerdict, readBudgets } from './budgets.ts';
 import { bypassesCordon, planDrain } from './drain-plan.ts';
 import { holdsStorage } from './drain-risks.ts';
-import { podsWithoutRoom } from './drain-room.ts';
+import { type Lack, podsWithoutRoom } from './drain-room.ts';
 import { type Replicas, readReplicas } from './replicas.ts';
 import { type LastCopies, readLastCopies } from './storage-health.ts';
 import { createDestinationReader, type TieReader, tiesBy } from './ties.ts';
@@ -38,6 +38,8 @@ export interface PodAtStake extends Omit<BudgetVerdict, 'kind'>, PodStop {
   readonly isTied: boolean;
   /** It is not tied, but the other nodes may have no room for it. This is only a prediction; see `room.ts`. */
   readonly lacksRoom?: boolean;
+  /** It would lack room even if it moved first, so it takes none from another pod. */
+  readonly fitsNowhere?: boolean;
   /** The pods that lack room differ in priority, so some may preempt others and start after all. */
   readonly mayPreempt?: boolean;
   readonly priority?: number | undefined;
@@ -72,9 +74,9 @@ export interface StakeCache {
   readonly evictable?: Set<string>;
 }
 
-/** The priorities of the pods that lack room, by `namespace/name`, once that has been predicted. */
+/** The pods that lack room, by `namespace/name`, once that has been predicted. */
 export interface RoomCache {
-  lacking?: ReadonlyMap<string, number>;
+  lacking?: ReadonlyMap<string, Lack>;
 }
 
 /** Options for `readPodsAtStake`. */
@@ -227,8 +229,11 @@ export async function examinePods(
   await Promise.all(Array.from({ length: NAMESPACES_AT_ONCE }, work));
   stakes.sort((a, b) => (a.pod < b.pod ? -1 : 1));
   if (room) room.lacking ??= await podsWithoutRoom(client, pods, stakes, destinationsOf);
-  const mayPreempt = new Set(room?.lacking?.values()).size > 1;
-  return stakes.map((each) => (room?.lacking?.has(each.pod) ? { ...each, lacksRoom: true, mayPreempt } : each));
+  const mayPreempt = new Set(Array.from(room?.lacking?.values() ?? [], ({ priority }) => priority)).size > 1;
+  return stakes.map((each) => {
+    const lack = room?.lacking?.get(each.pod);
+    return lack ? { ...each, lacksRoom: true, fitsNowhere: lack.fitsNowhere, mayPreempt } : each;
+  });
 }
 
 function lossOf(mayBeDeleted: boolean, found: NoComeback | undefined): string | undefined {
