@@ -109,6 +109,12 @@ export async function revealOwnIgnoreFile(directory: string): Promise<void> {
   await rewrite(local, revealed);
 }
 
+/** Whether Ichor has ever added a rule to one of the two files that serve `directory`. */
+export async function hasOwnIgnoreRules(directory: string): Promise<boolean> {
+  const { shared, local } = await ruleFiles(directory);
+  return [shared, local].some((file) => file?.text.includes(HEADER));
+}
+
 /** The patterns in the `.gitignore` that Ichor created in `directory`. Empty if there is no such file. */
 export async function ownIgnorePatterns(directory: string): Promise<string[]> {
   const { local } = await ruleFiles(directory);
@@ -147,7 +153,7 @@ async function isEditable({ shared, local }: RuleFiles): Promise<boolean> {
 
 /** Ichor only appends, so whatever precedes its header is the owner's. */
 function splitAtHeader(text: string): [before: string, added: string] {
-  const start = text.includes(HEADER) ? text.indexOf(HEADER) : text.length;
+  const start = Math.max(0, text.indexOf(HEADER));
   return [text.slice(0, start), text.slice(start)];
 }
 

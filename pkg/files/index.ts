@@ -6,6 +6,7 @@ export {
   excludeInWorkTree,
   excludeTemporarily,
   excludeWhereverMoved,
+  hasOwnIgnoreRules,
   ownIgnorePatterns,
   removeOwnIgnoreFile,
   revealOwnIgnoreFile,

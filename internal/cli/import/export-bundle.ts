@@ -87,8 +87,9 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const kept = (await earlier?.keepBeside(exported)) ?? [];
   await saveFile(invocation, path, exported, cluster);
   const saved = (await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [];
-  const notes = [...missing, ...kept, ...saved, ...(await ignoredExportNotes(path, exported))];
-  for (const note of notes) output.say(`note: ${note}`);
+  const notes = [...missing, ...kept, ...saved];
+  // An ignored export is the usual result, so the JSON has no warning for it.
+  for (const note of [...notes, ...(await ignoredExportNotes(path, exported))]) output.say(`note: ${note}`);
   await output.result(
     {
       path,

@@ -9,6 +9,7 @@ import {
   excludeWhereverMoved,
   gitPattern,
   gitTopOf,
+  hasOwnIgnoreRules,
   isIgnoredByGit,
   makeFolder,
   ownIgnorePatterns,
@@ -174,7 +175,8 @@ function hasRecord(directory: string): boolean {
 export async function reviewGitRules(directory: string, bundle: Bundle): Promise<string[]> {
   const isUsed = await isInUse(directory);
   if (isUsed) await renewGitRules(directory, bundle);
-  else if (bundle.isEncrypted) await letIntoGit(directory, join(directory, bundle.bundleName));
+  else if (bundle.isEncrypted && (await hasOwnIgnoreRules(directory)))
+    await letIntoGit(directory, join(directory, bundle.bundleName));
   await revealTopIgnoreFile(directory);
   if (bundle.isEncrypted) return hiddenBundleNotes(directory, bundle);
   return isUsed ? [] : exposedBundleNotes(directory, bundle);
