@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { output } from '../../support/run.ts';
+import { output, run } from '../../support/run.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
 /** Tests the files of a release that an owner keeps: its git ignore rules and its signed reports. */
@@ -18,7 +18,7 @@ export function ownersFiles(released: () => string): void {
     for (const format of ['json', 'html']) {
       const path = join(cwd, `../report.${format}`);
       writeFileSync(path, await ichor(released(), `operation report --format ${format}`));
-      const verify = () => lab.ask(CURRENT, `operation report --verify ../report.${format} --dir ../prod`);
+      const verify = () => run(process.execPath, [CURRENT, 'operation', 'report', '--verify', path], { cwd });
       expect(await verify()).toMatchObject({ code: 0 });
       writeFileSync(path, readFileSync(path, 'utf8').replace('cp1', 'cp2'));
       expect((await verify()).code).not.toBe(0);
