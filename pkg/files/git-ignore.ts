@@ -85,11 +85,11 @@ export async function endTemporaryExclusion(directory: string, patterns: readonl
 export async function stopExcludingFromGit(directory: string, pattern: string): Promise<void> {
   const files = await ruleFiles(directory);
   const { shared, local } = files;
-  const without = ({ text }: RuleFile, prefix: string): string => {
-    const [before, added] = splitAtHeader(text);
-    const kept = added.split('\n').filter((line) => !rulesFor(prefix, [pattern]).includes(line.trimEnd()));
-    return before + kept.join('\n');
-  };
+  const without = ({ text }: RuleFile, prefix: string): string =>
+    text
+      .split('\n')
+      .filter((line) => !rulesFor(prefix, [pattern]).includes(line.trimEnd()))
+      .join('\n');
   if (shared !== undefined) await rewrite(shared, without(shared, shared.prefix));
   if (without(local, '') !== local.text && (await isEditable(files))) await rewrite(local, without(local, ''));
 }
@@ -152,13 +152,8 @@ async function isEditable({ shared, local }: RuleFiles): Promise<boolean> {
 }
 
 /** Ichor only appends, so whatever precedes its header is the owner's. */
-function splitAtHeader(text: string): [before: string, added: string] {
-  const start = Math.max(0, text.indexOf(HEADER));
-  return [text.slice(0, start), text.slice(start)];
-}
-
 function addedPatterns({ text }: RuleFile): string[] {
-  const [, added] = splitAtHeader(text);
+  const added = text.slice(text.indexOf(LOCAL_HEADER));
   return added.split(/\r?\n/).flatMap((line) => (line.startsWith('/') ? [line.slice(1)] : []));
 }
 

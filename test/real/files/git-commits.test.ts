@@ -118,8 +118,9 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
     expect(await staged()).toEqual([]);
   });
 
-  it("do not include an encrypted bundle that the owner's own rule excludes", async () => {
-    const { sh, open, staged } = await aWorkplace('git init -q; echo /prod/secrets.yaml >.git/info/exclude');
+  it("do not include an encrypted bundle that the owner's own rule excludes, where Ichor has never written", async () => {
+    const { sh, open, staged } = await aWorkplace();
+    await sh('rm prod/.gitignore prod/talosconfig; git init -q; echo /prod/secrets.yaml >.git/info/exclude');
     await sh(ENCRYPT);
     await open();
 
