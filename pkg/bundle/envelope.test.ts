@@ -19,6 +19,16 @@ describe('a bundle encrypted with the age CLI', () => {
     expect(Buffer.from(await document.write()).equals(bundleFixture(name))).toBe(true);
   });
 
+  it('opens with a post-quantum hybrid identity, which also opens what Ichor encrypts for it', async () => {
+    const hybrid = Secret.of('age-identity', bundleFixture('identity-hybrid.txt').toString());
+    const document = await openBundle(bundleFixture('secrets-hybrid.age'), { path, identity: hybrid });
+    const { envelope } = await openEnvelope(bundleFixture('secrets-hybrid.age'), { identity: hybrid }, path);
+    const again = await openEnvelope(await envelope.seal(bytes('new'), path), { identity: hybrid }, path);
+
+    expect(document.bundle.clusterId).toBe('LVGlRsRUiRECiGjRn8MxaunnBWjMMyGyug/+nuKd+Tw=');
+    expect(again.plain).toEqual(bytes('new'));
+  });
+
   it('opens with the passphrase', async () => {
     const document = await openBundle(bundleFixture('secrets-passphrase.age'), { path, passphrase });
 

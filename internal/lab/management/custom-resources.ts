@@ -70,7 +70,7 @@ function columnOf({ name, type, jsonPath, priority }: PrinterColumn): Column {
     type: 'string',
     wide: priority !== undefined,
     value(json, now) {
-      const [found] = JSONPath<unknown[]>({ path: `$${jsonPath}`, json });
+      const [found] = JSONPath({ path: `$${jsonPath}`, json }) as unknown[];
       if (found === undefined) return '';
       const text = typeof found === 'string' ? found : JSON.stringify(found);
       return type === 'date' ? ageOf(text, now) : text;
