@@ -1,0 +1,3 @@
+import { gitSequences } from './suite.ts';
+
+gitSequences((commands) => commands.map((command) => [command]));

@@ -1,0 +1,89 @@
+const COMMIT = 'git add -A; git commit -q --allow-empty -m change';
+const START = 'git commit -q --allow-empty -m start';
+const IMPORT = 'ichor cluster import --talosconfig "$LAB/talosconfig" --dir';
+const EXPORT = 'ichor cluster bundle-export --dir "$DIR"';
+const onBranch = (line: string) => `git checkout -qB topic; ${line}; ${COMMIT}; git checkout -q main`;
+const RENAME = 'mv "$DIR" "$DIR-2"';
+
+/** What an owner can do, as shell lines. `$SAVED` holds cluster directories that were created outside git. */
+export const STEPS = {
+  imported: 'cp -a "$SAVED/imported" prod',
+  rotated: 'cp -a "$SAVED/rotated" prod',
+  'imported by 0.11.0': 'cp -a "$SAVED/0415cc5f" prod',
+  'imported by 0.12.0': 'cp -a "$SAVED/9b27621d" prod',
+  import: `${IMPORT} prod`,
+  'import at the top': `${IMPORT} .`,
+  open: 'ichor operation list --dir "$DIR"',
+  export: EXPORT,
+  'export by name': `${EXPORT} --to "$DIR/saved-$$.yaml"`,
+  'export encrypted': `${EXPORT} --recipient "$TO"`,
+  merge: `mkdir .kube .talos; cp "$LAB/kubeconfig" .kube/config
+    echo 'contexts: {}' >.talos/config
+    KUBECONFIG=.kube/config TALOSCONFIG=.talos/config ichor cluster credentials --dir "$DIR" --merge
+    ls .kube/config.backup-* .talos/config.backup-*`,
+  encrypt: 'sops encrypt -i --age "$TO" "$DIR/secrets.yaml"',
+  'save with CRLF': `sed -i 's/$/\\r/' "$DIR/.gitignore"`,
+  'add a rule': 'echo worker.yaml >>"$DIR/.gitignore"',
+  'commit the rules': `git add -f "$DIR/.gitignore"; ${COMMIT}`,
+
+  init: `git init -qb main; ${START}`,
+  'init inside': `cd "$DIR"; git init -qb main; ${START}`,
+  'init beside': `git init -qb main repo; cd repo; ${START}`,
+  'init dotfiles': `git init -qb main --bare .dotfiles; echo /.dotfiles >.dotfiles/info/exclude
+    git --git-dir=.dotfiles --work-tree=. commit -q --allow-empty -m start`,
+  'link a work tree': 'git checkout -qb other; git worktree add -q ../linked main',
+  'move in': 'mv "$DIR" .',
+  'leave git': 'rm -rf .git',
+
+  commit: COMMIT,
+  clean: 'git clean -qfd; git clean -qfd',
+  stash: 'git stash -qu',
+  reset: 'git add -A; git reset -q --hard',
+  'go back to the start': `${COMMIT}; git reset -q --hard "$(git rev-list --max-parents=0 HEAD)"`,
+  'commit on a branch': onBranch('true'),
+  rename: RENAME,
+  'rename on a branch': `${COMMIT}; ${onBranch(RENAME)}`,
+};
+
+export type Step = keyof typeof STEPS;
+
+const IN_PLACE: Step[] = ['commit', 'clean', 'stash', 'reset', 'go back to the start', 'commit on a branch'];
+const ANY: Step[] = [...IN_PLACE, 'rename', 'rename on a branch'];
+
+/** Starting points, each with the git commands that may follow it. */
+export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
+  [['init', 'import'], ANY],
+  [['init beside', 'import at the top'], ANY],
+  [['init beside', 'link a work tree', 'import'], ANY],
+  [['init dotfiles', 'import'], ANY],
+  [['imported', 'init'], ANY],
+  [['imported', 'init inside'], ANY],
+  [['imported', 'init inside', 'open'], ANY],
+  [['imported', 'init inside', 'open', 'leave git', 'open', 'init'], ANY],
+  [['imported', 'init beside', 'move in'], ANY],
+  [['rotated', 'export', 'export by name', 'init'], ANY],
+  [['rotated', 'init beside', 'export'], IN_PLACE],
+  [
+    ['imported', 'merge', 'init'],
+    ['commit', 'stash'],
+  ],
+  [
+    ['imported', 'init dotfiles', 'merge'],
+    ['commit', 'stash'],
+  ],
+  [['imported by 0.11.0', 'open', 'init'], ANY],
+  [['imported by 0.11.0', 'init inside', 'open'], ANY],
+  [['imported by 0.12.0', 'open', 'init'], ANY],
+  [['imported by 0.12.0', 'save with CRLF', 'init', 'open'], ANY],
+  [['imported by 0.12.0', 'init inside', 'commit', 'open'], ANY],
+  // Git can remove a committed .gitignore, and the rules in .git/info/exclude do not follow a rename.
+  [['imported by 0.12.0', 'init', 'commit', 'open'], IN_PLACE],
+  [['rotated', 'export by name', 'init', 'add a rule', 'commit the rules', 'open'], IN_PLACE],
+  // Git treats an encrypted file like any other of the owner's, so only a commit is safe.
+  [['init', 'import', 'encrypt', 'open'], ['commit']],
+  [['imported', 'init inside', 'encrypt', 'open'], ['commit']],
+  [['imported by 0.12.0', 'init', 'encrypt', 'open'], ['commit']],
+  [['imported by 0.12.0', 'init inside', 'commit', 'encrypt', 'open'], ['commit']],
+  [['rotated', 'init', 'export encrypted'], ['commit']],
+  [['rotated', 'init beside', 'export', 'export encrypted'], ['commit']],
+];
