@@ -1,6 +1,9 @@
+// Whatever git can add, it can also remove: by a clean, a stash, a reset or a change of branch. So a rule that protects
+// a key must be where git cannot remove it: in `.git/info/exclude`, or in a `.gitignore` that ignores itself. Where that
+// hides something of the owner's, warn. Never weaken the protection instead.
 import { appendFile, lstat, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, matchesGlob } from 'node:path';
-import { gitPattern, trackedByGit, workTreeOf } from './git.ts';
+import { gitPattern, isUntracked, trackedByGit, workTreeOf } from './git.ts';
 import { makeFolder } from './make-folder.ts';
 
 const HEADER = '# Added by Ichor: these files may hold private keys.';
@@ -95,18 +98,23 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
 }
 
 /**
- * Lets git see the `.gitignore` that Ichor created in `directory`, because its owner may add rules that a clone needs.
- * Below the top of a work tree, a file that ignores itself stays hidden. A tracked file is never changed.
+ * Puts the rules for keys in Ichor's own `.gitignore` beyond git's reach. Git gets to see that file only at the top of a
+ * work tree, where its owner needs it for other rules. A tracked file is never changed, and neither is one from which the
+ * owner has deleted the rule for the file itself.
  */
-export async function revealOwnIgnoreFile(directory: string): Promise<void> {
-  const files = await ruleFiles(directory);
-  const { shared, local } = files;
-  const revealed = local.text.replace(SELF_RULE, '').replace(SELF_RULE.replace('\n', '\r\n'), '');
-  const staysHidden = shared !== undefined && shared.prefix !== '' && revealed !== local.text;
-  if (local.state !== 'ours' || staysHidden || !(await isEditable(files))) return;
-  // Until the file is committed, `git clean` removes it. The rules for keys must outlast that.
+export async function settleOwnIgnoreFile(directory: string): Promise<void> {
+  const { shared, local } = await ruleFiles(directory);
+  if (local.state !== 'ours') return;
+  const newline = /\r?\n/.exec(local.text.slice(local.text.indexOf(LOCAL_HEADER)))?.[0] ?? '\n';
+  const selfRule = SELF_RULE.replace('\n', newline);
+  const edit = async (from: string, to: string): Promise<void> => {
+    if (local.text.includes(from) && (await isUntracked(directory, '.gitignore')))
+      await rewrite(local, local.text.replace(from, to));
+  };
+  // In this order, the file stays hidden if `.git` is read-only.
+  if (shared?.prefix !== '') await edit(LOCAL_HEADER + newline, LOCAL_HEADER + selfRule + newline);
   if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, await keyPatterns(local))]);
-  await rewrite(local, revealed);
+  if (shared?.prefix === '') await edit(selfRule, '');
 }
 
 /** Whether Ichor has ever added a rule to one of the two files that serve `directory`. */
@@ -119,6 +127,13 @@ export async function hasOwnIgnoreRules(directory: string): Promise<boolean> {
 export async function ownIgnorePatterns(directory: string): Promise<string[]> {
   const { local } = await ruleFiles(directory);
   return local.state === 'ours' ? addedPatterns(local) : [];
+}
+
+/** Whether the `.gitignore` that Ichor created in `directory` has a rule that Ichor cannot have written. */
+export async function hasOwnersIgnoreRules(directory: string): Promise<boolean> {
+  const { local } = await ruleFiles(directory);
+  const rules = local.text.split('\n').filter((line) => /^\s*[^\s#]/.test(line));
+  return local.state === 'ours' && rules.length > addedPatterns(local).length;
 }
 
 /** Removes the `.gitignore` that {@link excludeFromGit} created, if no other file is left for it to protect. */

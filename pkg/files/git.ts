@@ -71,6 +71,12 @@ export async function isIgnoredByGit(directory: string, name: string): Promise<b
   return (await ask(directory, 'check-ignore', '--quiet', '--', `./${name}`)) !== undefined;
 }
 
+/** Whether a file is outside any work tree, or git confirms that it does not track it. */
+export async function isUntracked(directory: string, name: string): Promise<boolean> {
+  if ((await workTreeOf(directory)) === undefined) return true;
+  return (await ask(directory, '--literal-pathspecs', 'ls-files', '--', name)) === '';
+}
+
 /** The output of git, or `undefined` if it fails. */
 function ask(directory: string, ...args: string[]): Promise<string | undefined> {
   return new Promise((done) => {

@@ -6,10 +6,12 @@ export {
   excludeInWorkTree,
   excludeTemporarily,
   excludeWhereverMoved,
+  hasOwnersIgnoreRules,
   hasOwnIgnoreRules,
   ownIgnorePatterns,
   removeOwnIgnoreFile,
-  revealOwnIgnoreFile,
+  settleOwnIgnoreFile,
+  settleOwnIgnoreFile as revealOwnIgnoreFile,
   stopExcludingFromGit,
 } from './git-ignore.ts';
 export { homeDirectory } from './home-directory.ts';

@@ -1,6 +1,7 @@
 import { relative } from 'node:path';
 import { trackedByGit } from '../../../pkg/files/index.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
+import { hiddenRulesWarning } from '../../operations/stale/git-exposure.ts';
 import { copyName } from '../../store/owner-steps.ts';
 import type { UnexportedCopy } from '../../store/store.ts';
 import type { Invocation } from '../command.ts';
@@ -41,6 +42,7 @@ export async function custodyOf(
         (name) =>
           `Warning: git tracks ${name}, which holds plain keys. Untrack it with git rm --cached. If you have pushed it, treat every secret as leaked.`,
       ),
+      ...(await hiddenRulesWarning(cluster.directory)).map((warning) => `Warning: ${warning}`),
     ],
   };
 }

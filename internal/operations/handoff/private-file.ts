@@ -65,9 +65,12 @@ export function backUp(path: string, from: string = path): Promise<void> {
   return writeBackup(path, from, 'named');
 }
 
-/** As {@link backUp}, but creates no `.gitignore`, because `KUBECONFIG` may list every file of the user's folder. */
+/**
+ * As {@link backUp}, but creates a `.gitignore` only beside a file with the default name, `config`. `KUBECONFIG` may list
+ * every file of any other folder.
+ */
 export function backUpUserFile(path: string): Promise<void> {
-  return writeBackup(path, path, 'inWorkTree');
+  return writeBackup(path, path, basename(path) === 'config' ? 'named' : 'inWorkTree');
 }
 
 async function writeBackup(path: string, from: string, rule: 'named' | 'inWorkTree'): Promise<void> {

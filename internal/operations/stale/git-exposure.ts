@@ -1,6 +1,13 @@
-import { dirname, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { gitTopOf, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
+import {
+  gitTopOf,
+  hasOwnersIgnoreRules,
+  isIgnoredByGit,
+  shellQuote,
+  trackedByGit,
+  visibleToGit,
+} from '../../../pkg/files/index.ts';
 
 /** Why `git add` would stage a file. */
 export type Exposure = 'tracked' | 'not ignored';
@@ -37,5 +44,14 @@ export async function recordsWarning(
   if (visible.length === 0) return [];
   return [
     `Read ${visible.join(' and ')} before you push to a public repository. Ichor's records hold no keys, but can name nodes, workloads, users and their addresses.`,
+  ];
+}
+
+/** Warns if the owner has added a rule to a `.gitignore` that ignores itself, in a folder that a clone can get. */
+export async function hiddenRulesWarning(directory: string): Promise<string[]> {
+  const isHidden = (await hasOwnersIgnoreRules(directory)) && (await isIgnoredByGit(directory, '.gitignore'));
+  if (!isHidden || (await isIgnoredByGit(directory, '.'))) return [];
+  return [
+    `git ignores ${join(directory, '.gitignore')}, so no clone gets the rules that you added to it. To commit it, run: git -C ${shellQuote(directory)} add -f .gitignore`,
   ];
 }

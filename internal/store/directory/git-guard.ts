@@ -13,7 +13,7 @@ import {
   isIgnoredByGit,
   makeFolder,
   ownIgnorePatterns,
-  revealOwnIgnoreFile,
+  settleOwnIgnoreFile,
   stopExcludingFromGit,
   trackedByGit,
   visibleToGit,
@@ -143,7 +143,6 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
   // The bundle's temporary file is beside it.
   if (!isInside && !bundle.isEncrypted)
     await excludeWhereverMoved(dirname(join(directory, bundle.bundleName)), [TEMPORARY_PATTERN]);
-  await revealOwnIgnoreFile(directory);
 }
 
 function credentialsIn(directory: string): string[] {
@@ -173,16 +172,18 @@ function hasRecord(directory: string): boolean {
  * that Ichor has never written to gets no new rule. Never fails.
  */
 export async function reviewGitRules(directory: string, bundle: Bundle): Promise<string[]> {
+  // Both may copy the rule of a bundle that is now encrypted, so they come before it is lifted.
+  await settleOwnIgnoreFile(directory).catch(() => undefined);
+  await revealTopIgnoreFile(directory);
   const isUsed = await isInUse(directory);
   if (isUsed) await renewGitRules(directory, bundle);
   else if (bundle.isEncrypted && (await hasOwnIgnoreRules(directory)))
     await letIntoGit(directory, join(directory, bundle.bundleName));
-  await revealTopIgnoreFile(directory);
   if (bundle.isEncrypted) return hiddenBundleNotes(directory, bundle);
   return isUsed ? [] : exposedBundleNotes(directory, bundle);
 }
 
-/** `git clean` may have removed the rules of an import. A tracked bundle is left to the plan, as with git-crypt. */
+/** Git may have removed a `.gitignore` that it could see. A tracked bundle is left to the plan, as with git-crypt. */
 async function exposedBundleNotes(directory: string, { bundleName }: Bundle): Promise<string[]> {
   const visible = await visibleToGit(directory, [bundleName]);
   if (visible.length === 0 || (await trackedByGit(directory, visible)).length > 0) return [];
@@ -203,7 +204,7 @@ async function hiddenBundleNotes(directory: string, bundle: Bundle): Promise<str
 /** Lets git see a `.gitignore` of Ichor's whose folder has since become the top of this work tree. Never fails. */
 export async function revealTopIgnoreFile(directory: string): Promise<void> {
   const top = await gitTopOf(directory).catch(() => undefined);
-  if (top !== undefined) await revealOwnIgnoreFile(top).catch(() => undefined);
+  if (top !== undefined) await settleOwnIgnoreFile(top).catch(() => undefined);
 }
 
 /** Whether Ichor has written to a cluster directory. */

@@ -4,6 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { writeDefaultExport } from '../../../internal/operations/export/export-file.ts';
 import { backUpUserFile, writeKeyFile } from '../../../internal/operations/handoff/private-file.ts';
 import { createClusterDirectory } from '../../../internal/operations/import/create-directory.ts';
+import { hiddenRulesWarning } from '../../../internal/operations/stale/git-exposure.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { openBundle } from '../../../pkg/bundle/index.ts';
 import { bundleFixture } from '../../builders/bundle.ts';
@@ -44,7 +45,9 @@ async function aWorkplace(before = 'true') {
 describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age'] }, () => {
   it('include the .gitignore of a directory that becomes a repository', async () => {
     const { sh, open } = await aWorkplace();
-    await sh(`cd prod; git init -q; echo worker.yaml >>.gitignore; ${COMMIT}; git clone -q . ../clone`);
+    await sh('cd prod; git init -q; echo worker.yaml >>.gitignore');
+    await open();
+    await sh(`cd prod; ${COMMIT}; git clone -q . ../clone`);
     await (await open()).acquireLock({ purpose: 'a test' });
 
     expect(await sh('cd prod; git status --porcelain')).toBe('');
@@ -61,10 +64,10 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
     await sh(`cd ${top}; git init -q; touch mine key worker.yaml`);
     await open();
 
-    expect(await staged(top)).toEqual(top === 'prod' ? ['.gitignore'] : ['.gitignore', 'prod/.gitignore']);
+    expect(await staged(top)).toEqual(['.gitignore']);
   });
 
-  it.each(['.', 'prod'])('include no key after git clean has removed the .gitignore in %s', async (top) => {
+  it.each(['.', 'prod'])('include no key after git clean in %s', async (top) => {
     const { at, sh, open, staged } = await aWorkplace();
     await writeKeyFile(at('prod/saved.yaml'), 'key');
     await sh(`git init -q ${top}`);
@@ -93,19 +96,57 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
     await open();
     await sh('mv rules prod/.gitignore');
 
-    expect(await staged()).toEqual(['prod/.gitignore', 'prod/patches/a']);
+    expect(await staged()).toEqual(['prod/patches/a']);
   });
 
-  // A known limit: a file that `git add` sees is also one that `git clean` removes.
-  it.each([false, true])('include the keys after an early git clean, until Ichor runs (used: %s)', async (isUsed) => {
+  it.each([false, true])('include no key unnoticed after the .gitignore is lost (used: %s)', async (isUsed) => {
     const { sh, open, staged } = await aWorkplace();
     if (isUsed) await (await open()).acquireLock({ purpose: 'a test' });
-    expect(await sh('git init -q; git clean -qfd; git status --porcelain -uall')).toContain('prod/secrets.yaml');
+    await sh('git init -q; rm prod/.gitignore; git clean -qfd prod/lock');
 
     const { repairs } = await open();
 
     if (isUsed) expect(await staged()).toEqual([]);
     else expect(repairs).toEqual([expect.stringContaining('git does not ignore the private keys')]);
+  });
+
+  // A known limit: outside a work tree, the owner's file is the only place for a rule, and git can remove it.
+  it("get only a note about keys that were imported outside git, beside the owner's own .gitignore", async () => {
+    const { sh, open, staged } = await aWorkplace('mkdir prod; echo mine >prod/.gitignore');
+    await sh('git init -q');
+
+    expect((await open()).repairs).toEqual([expect.stringContaining('git does not ignore the private keys')]);
+    expect(await staged()).toContain('prod/secrets.yaml');
+  });
+
+  it('include a .gitignore from which the owner has deleted its own rule', async () => {
+    const { sh, open, staged } = await aWorkplace();
+    await sh("sed -i '/^.\\.gitignore$/d' prod/.gitignore; git init -q");
+    await open();
+
+    expect(await staged()).toEqual(['prod/.gitignore']);
+  });
+
+  it("get a warning while a hidden .gitignore has a rule of the owner's, until its command has run", async () => {
+    const { at, sh } = await aWorkplace('git init -q');
+    await sh('echo worker.yaml >>prod/.gitignore');
+
+    const [warning] = await hiddenRulesWarning(at('prod'));
+    await sh(`${warning.split('run: ')[1]}; ${COMMIT}; git clone -q . clone`);
+
+    expect(await hiddenRulesWarning(at('prod'))).toEqual([]);
+    expect(await sh('cd clone; touch prod/worker.yaml; git status --porcelain')).toBe('');
+  });
+
+  it.each([
+    ["a rule that could be Ichor's", "git init -q; printf '/saved.yaml\\r\\n\\r\\n# mine\\n' >>prod/.gitignore"],
+    ['a rule outside git', 'echo worker.yaml >>prod/.gitignore'],
+    ['a rule in an ignored folder', 'git init -q; echo prod/ >.gitignore; echo worker.yaml >>prod/.gitignore'],
+  ])('get no warning for %s', async (_, line) => {
+    const { at, sh } = await aWorkplace();
+    await sh(line);
+
+    expect(await hiddenRulesWarning(at('prod'))).toEqual([]);
   });
 
   it('do not include a bundle that is decrypted again', async () => {
@@ -129,7 +170,7 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
 
   it('get a note if a committed rule hides the encrypted bundle', async () => {
     const { at, sh, open, staged } = await aWorkplace();
-    await sh(`git init -q; ${COMMIT}; ${ENCRYPT}`);
+    await sh(`git init -q; git add -f prod/.gitignore; ${COMMIT}; ${ENCRYPT}`);
 
     expect((await open()).repairs).toEqual([expect.stringContaining('delete the line /secrets.yaml from')]);
     expect(await sh('git status --porcelain')).toBe('');
@@ -140,12 +181,12 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
   });
 
   it('do not include the backup of a merged kubeconfig, even in a renamed folder', async () => {
-    const { at, sh, staged } = await aWorkplace('git init -q; mkdir kube; echo key >kube/config');
-    await backUpUserFile(at('kube/config'));
+    const { at, sh, staged } = await aWorkplace('git init -q; mkdir kube; echo key >kube/prod');
+    await backUpUserFile(at('kube/prod'));
     await sh('mv kube moved');
 
-    expect(readdirSync(at('moved'))).toEqual(['config', expect.stringMatching(/^config\.backup-/)]);
-    expect(await staged()).toEqual(['moved/config']);
+    expect(readdirSync(at('moved'))).toEqual(['prod', expect.stringMatching(/^prod\.backup-/)]);
+    expect(await staged()).toEqual(['moved/prod']);
   });
 
   it('include the encrypted export of a TalosCluster, which has no directory', async () => {

@@ -79,7 +79,7 @@ describeReal('unencrypted key files in a git repository', { programs: ['git'] },
     await git('init');
 
     expect(await staged()).toEqual([
-      ...(rules || mishap === 'joins git later' ? ['new/.gitignore'] : []),
+      ...(rules ? ['new/.gitignore'] : []),
       'new/audit.jsonl',
       'new/documents/mine.yaml',
     ]);
@@ -94,7 +94,7 @@ describeReal('unencrypted key files in a git repository', { programs: ['git'] },
     const store = await openEmbeddedStore({ directory: at('prod') });
     await git('init');
 
-    expect(await staged()).toEqual(['prod/.gitignore']);
+    expect(await staged()).toEqual([]);
     expect(await store.kept.copies()).toMatchObject([{ state: 'current' }]);
   });
 
