@@ -1,3 +1,4 @@
+import { withProxyAdvice } from '../../pkg/net/proxy-advice.ts';
 import { isClockError, isValidityError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
@@ -59,7 +60,10 @@ export function explainError(error: unknown): Explained {
     return { exit: 'usage', message: error.message, advice: 'Check --recipient. Nothing was written.' };
   }
   const exit = EXIT_OF[error.name];
-  if (exit !== undefined) return { exit, message: error.message, advice: adviceAbout(error) };
+  if (exit !== undefined) {
+    const advice = withProxyAdvice(adviceAbout(error) ?? '', error.message).trim();
+    return { exit, message: error.message, advice: advice || undefined };
+  }
   return { exit: 'internal', message: `${error.name}: ${error.message}`, advice: error.stack };
 }
 

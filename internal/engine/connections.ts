@@ -3,7 +3,14 @@ import type { Socket } from 'node:net';
 import { connect } from 'node:tls';
 import { connectEtcd } from '../../pkg/etcd/index.ts';
 import { createKubeClient } from '../../pkg/kube/index.ts';
-import { type Address, type Destination, dial, proxyFromEnvironment, splitAddress } from '../../pkg/net/index.ts';
+import {
+  type Address,
+  dial,
+  type ProxySetting,
+  proxyFromEnvironment,
+  secured,
+  splitAddress,
+} from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
 import { APID_PORT, createTalosMachine, probeTls, probeTrustd, TRUSTD_PORT } from '../../pkg/talos/index.ts';
 import type { Connections, HttpsOutcome, HttpsProbe } from './ports.ts';
@@ -13,10 +20,10 @@ const PROBE_MS = 5_000;
 
 /** Creates connections over real sockets. One without its own proxy setting follows `HTTPS_PROXY` and `NO_PROXY`. */
 export function createConnections(env: NodeJS.ProcessEnv = process.env): Connections {
-  const proxied = <T extends Pick<Destination, 'proxy'>>(options: T, target: Address): T => ({
-    ...options,
-    proxy: options.proxy ?? proxyFromEnvironment(target, env),
-  });
+  const proxied = <T extends ProxySetting>(options: T, target: Address): T =>
+    options.proxy === undefined
+      ? { ...options, proxy: proxyFromEnvironment(target, env), proxySource: 'HTTPS_PROXY' }
+      : options;
   return {
     talos: (options) => createTalosMachine(proxied(options, splitAddress(options.address, APID_PORT))),
     kube: (options) => createKubeClient(proxied(options, splitAddress(URL.parse(options.server)?.host ?? '', 443))),
@@ -34,10 +41,9 @@ export function createConnections(env: NodeJS.ProcessEnv = process.env): Connect
  */
 function probeHttps(probe: HttpsProbe): Promise<HttpsOutcome> {
   const signal = AbortSignal.timeout(PROBE_MS);
-  return dial({ host: probe.address, port: probe.port, proxy: probe.proxy }, signal).then(
-    (socket) => get(socket, probe, signal).finally(() => socket.destroy()),
-    (error: Error) => (signal.aborted ? TIMED_OUT : endOf(error)),
-  );
+  return dial({ host: probe.address, port: probe.port, proxy: probe.proxy }, signal)
+    .then((socket) => get(socket, probe, signal).finally(() => socket.destroy()))
+    .catch((error: Error) => (signal.aborted ? TIMED_OUT : endOf(error)));
 }
 
 const TIMED_OUT: HttpsOutcome = { kind: 'unreachable', message: `no answer within ${PROBE_MS / 1000} s` };
@@ -45,7 +51,8 @@ const TIMED_OUT: HttpsOutcome = { kind: 'unreachable', message: `no answer withi
 async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Promise<HttpsOutcome> {
   const { certificate, key } = probe.credentials;
   const tls = connect({ socket, cert: certificate.pem, key: toPkcs8(key).expose(), rejectUnauthorized: false });
-  return new Promise((resolve) => {
+  await secured(tls, signal);
+  return new Promise((resolve, reject) => {
     const sent = request(
       {
         host: probe.address,
@@ -61,7 +68,7 @@ async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Prom
         reply.destroy();
       },
     );
-    sent.on('error', (error) => resolve(signal.aborted ? TIMED_OUT : endOf(error)));
+    sent.on('error', reject);
     sent.end();
   });
 }

@@ -47,7 +47,10 @@ export type HttpsOutcome =
   | { readonly kind: 'unreachable'; readonly message: string };
 
 /** How to dial a node's Talos API. */
-export type TalosRoute = Pick<TalosMachineOptions, 'address' | 'servername' | 'node' | 'verifyName' | 'proxy'>;
+export type TalosRoute = Pick<
+  TalosMachineOptions,
+  'address' | 'servername' | 'node' | 'verifyName' | 'proxy' | 'proxySource'
+>;
 
 /** Every connection that the engine opens. Real sockets in the product, machines in memory in the simulator. */
 export interface Connections {

@@ -5,7 +5,7 @@ import { joinSecretsOf } from '../../pkg/bundle/index.ts';
 import { findRemnants, REGISTRY } from '../../pkg/etcd/index.ts';
 import { acceptsToken, requestToken } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
-import { type Destination, dial } from '../../pkg/net/index.ts';
+import { type Destination, dial, secured } from '../../pkg/net/index.ts';
 import {
   type CertificateAndKey,
   claimsOf,
@@ -123,13 +123,14 @@ async function reviewSelf(server: Destination & { ca: string }, { client, header
   const identity = client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() };
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const socket = await dial(server, signal);
+  const tls = await secured(connect({ socket, host, ca, ...identity }), signal);
   const options = {
     host,
     port,
     method: 'POST',
     path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
     headers: { ...headers, 'content-type': 'application/json' },
-    createConnection: () => connect({ socket, host, ca, ...identity }),
+    createConnection: () => tls,
     signal,
   };
   return new Promise((resolve, reject) => {

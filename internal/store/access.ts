@@ -10,15 +10,26 @@ export interface ClusterAccess {
   readonly talosProxy?: string | undefined;
   /** `proxy-url` of the kubeconfig, or the Talos proxy if no kubeconfig has this cluster. It may contain a password. */
   readonly kubernetesProxy?: string | undefined;
+  /** The file or field that sets each proxy, for messages. */
+  readonly talosProxySource?: string | undefined;
+  readonly kubernetesProxySource?: string | undefined;
 }
 
-/** Sends every connection through the Talos proxy. A kubeconfig that has the cluster overrides the Kubernetes half. */
-export function throughProxy(talosProxy: string | undefined): ClusterAccess {
-  if (talosProxy === undefined) return {};
-  if (talosProxy === 'direct') return { talosProxy, kubernetesProxy: undefined };
-  // This URL goes into new kubeconfigs, and kubectl accepts only the schemes http, https and socks5.
-  const kubernetesProxy = talosProxy.includes('://')
-    ? talosProxy.replace(/^socks5h:/i, 'socks5:')
-    : `http://${talosProxy}`;
-  return { talosProxy, kubernetesProxy };
+/** Sends every connection through one proxy, which `source` sets. */
+export function throughProxy(
+  url: string | undefined,
+  source: string,
+  kubernetesProxySource: string = source,
+): ClusterAccess {
+  if (url === undefined) return {};
+  if (url === 'direct') return { talosProxy: url, kubernetesProxy: undefined };
+  // This URL goes into new credentials, and talosctl and kubectl accept only the schemes http, https and socks5.
+  const proxy = url.includes('://') ? url.replace(/^socks5h:/i, 'socks5:') : `http://${url}`;
+  return { talosProxy: proxy, kubernetesProxy: proxy, talosProxySource: source, kubernetesProxySource };
+}
+
+/** The same for the proxy of a talosconfig. A kubeconfig that has the cluster overrides the Kubernetes half. */
+export function throughTalosProxy(url: string | undefined, talosconfig: string): ClusterAccess {
+  const wayOut = 'to bypass it for Kubernetes, get a kubeconfig without a proxy from talosctl kubeconfig';
+  return throughProxy(url, talosconfig, `${talosconfig}; ${wayOut}`);
 }

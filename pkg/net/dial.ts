@@ -5,6 +5,7 @@ import { connect as connectTls } from 'node:tls';
 import { messageOf } from '../errors/index.ts';
 import { type Address, joinAddress } from './address.ts';
 import { ProxyError, type ProxyServer, parseProxy } from './proxy.ts';
+import { secured } from './secured.ts';
 
 /** An address, and the URL of the proxy to reach it through. */
 export interface Destination extends Address {
@@ -52,16 +53,17 @@ export async function tunnel(socket: Socket, { host, port, proxy: url }: Destina
   }
 }
 
-function httpConnect(socket: Socket, { protocol, host, login }: ProxyServer, target: Address): Promise<Socket> {
+async function httpConnect(socket: Socket, { protocol, host, login }: ProxyServer, target: Address): Promise<Socket> {
   const authority = joinAddress(target);
   const basic = login && Buffer.from(`${login.user}:${login.password}`).toString('base64');
+  const name = isIP(host) === 0 && { servername: host };
+  const link = protocol === 'https:' ? await secured(connectTls({ socket, host, ...name })) : socket;
   return new Promise((resolve, reject) => {
     request({
       method: 'CONNECT',
       path: authority,
       headers: { host: authority, connection: 'keep-alive', ...(basic && { 'proxy-authorization': `Basic ${basic}` }) },
-      createConnection: () =>
-        protocol === 'https:' ? connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }) }) : socket,
+      createConnection: () => link,
     })
       .on('error', reject)
       .once('connect', ({ statusCode }, opened) => {

@@ -28,7 +28,7 @@ export function parseProxy(text: string | undefined): ProxyServer | undefined {
   if (text === undefined || text === '' || text === 'direct') return undefined;
   const url = URL.parse(text.includes('://') ? text : `http://${text}`);
   const port = DEFAULT_PORTS[url?.protocol ?? ''];
-  if (url === null || url.host === '' || port === undefined) {
+  if (url === null || !/^[^%]+$/.test(url.host) || port === undefined) {
     throw new ProxyError('invalid proxy URL: expected http://, https:// or socks5:// followed by host:port');
   }
   // Otherwise part of the password would be taken for the proxy's address, which errors show.
@@ -55,6 +55,26 @@ function decode(text: string): string {
 export function withoutLogin(text: string | undefined): string | undefined {
   const proxy = parseProxy(text);
   return proxy && `${proxy.protocol}//${joinAddress(proxy)}`;
+}
+
+/** A proxy, and where the user set it. */
+export interface ProxySetting {
+  /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
+  readonly proxy?: string | undefined;
+  /** The file, field or variable that holds the URL, for messages. */
+  readonly proxySource?: string | undefined;
+}
+
+/** Names the proxy, without its login, at the end of a connection error. `withProxyAdvice` finds it there. */
+export function proxyNote({ proxy, proxySource }: ProxySetting): string {
+  const source = proxySource === undefined ? '' : ` from ${proxySource}`;
+  try {
+    const url = withoutLogin(proxy);
+    return url === undefined ? '' : ` (using the proxy ${url}${source})`;
+  } catch {
+    // Any part of an invalid URL may be the password.
+    return ` (using the invalid proxy URL${source})`;
+  }
 }
 
 const LOOPBACK = ['localhost', '127.0.0.0/8', '::1'];

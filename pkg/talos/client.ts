@@ -1,4 +1,4 @@
-import { joinAddress, splitAddress } from '../net/index.ts';
+import { joinAddress, type ProxySetting, proxyNote, splitAddress } from '../net/index.ts';
 import type { Certificate, CertificateAndKey } from '../pki/index.ts';
 import { createConfigurationCalls } from './calls/configuration.ts';
 import { createEtcdCalls } from './calls/etcd.ts';
@@ -18,7 +18,7 @@ import { verifyNode } from './verify-node.ts';
 
 const DEADLINES: Deadlines = { readMs: 10_000, changeMs: 30_000, streamMs: 120_000, watchMs: 600_000 };
 
-export interface TalosMachineOptions {
+export interface TalosMachineOptions extends ProxySetting {
   /** The node's name, as shown in messages. */
   readonly name: string;
   /**
@@ -32,8 +32,6 @@ export interface TalosMachineOptions {
   readonly node?: string | undefined;
   /** Check on every new connection, before any other call, that the node's Kubernetes name is `name`. */
   readonly verifyName?: boolean | undefined;
-  /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
-  readonly proxy?: string | undefined;
   /** The CAs trusted to sign the node's certificate. During a rotation, both the old and the new CA. */
   readonly trust: readonly Certificate[];
   /** Our client certificate; its Organization holds the roles. */
@@ -57,8 +55,13 @@ export function createTalosMachine(options: TalosMachineOptions): TalosMachine {
     return connection;
   }
   const channel = createChannel(open, { trust: options.trust, credentials: options.credentials });
-  const where = `${node === undefined ? '' : `${node} through `}${joinAddress(endpoint)}${proxy === undefined || proxy === 'direct' ? '' : ', using a proxy'}`;
-  const invoker = createInvoker({ name, where, node }, channel, ended.signal, options.onCall);
+  const where = `${node === undefined ? '' : `${node} through `}${joinAddress(endpoint)}`;
+  const invoker = createInvoker(
+    { name, where, node, proxyNote: proxyNote(options) },
+    channel,
+    ended.signal,
+    options.onCall,
+  );
   const deadlines = { ...DEADLINES, ...options.deadlines };
   const context = { invoker, deadlines, now: options.now ?? Date.now };
   const resources = createResourceCalls(context);

@@ -1,4 +1,5 @@
 import { messageOf } from '../errors/index.ts';
+import { ProxyError } from '../net/index.ts';
 import { TalosError } from './errors.ts';
 import type { CallOptions } from './machine.ts';
 import { exchange, type Method } from './transport/call.ts';
@@ -41,18 +42,24 @@ export interface Invoker {
 
 /** Creates an Invoker that calls one node over `channel`. `ended` cancels every call when the client is closed. */
 export function createInvoker(
-  machine: { readonly name: string; readonly where: string; readonly node: string | undefined },
+  machine: {
+    readonly name: string;
+    readonly where: string;
+    readonly node: string | undefined;
+    readonly proxyNote: string;
+  },
   channel: Channel,
   ended: AbortSignal,
   onCall?: (peer: string) => Disposable | undefined,
 ): Invoker {
   function failure(kind: CallKind, cause: TransportFailure): TalosError {
+    const isOfRoute = cause.kind === 'unreachable' || cause.cause instanceof ProxyError;
     return new TalosError({
       kind: cause.kind,
       outcome: cause.outcome,
       machine: machine.name,
       call: kind.call,
-      detail: cause.kind === 'unreachable' ? `${cause.message} (${machine.where})` : cause.message,
+      detail: isOfRoute ? `${cause.message} (${machine.where})${machine.proxyNote}` : cause.message,
       cause,
     });
   }

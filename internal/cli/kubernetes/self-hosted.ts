@@ -16,12 +16,12 @@ import type { ClusterState } from '../../store/store.ts';
  * manages. New kubeconfigs must keep both. `undefined` for a separate management cluster.
  */
 export function selfHostedAccess(
-  { server, serverName, proxy, trust }: Pick<KubeClientOptions, 'server' | 'serverName' | 'proxy' | 'trust'>,
+  { server, serverName, proxy, proxySource, trust }: Omit<KubeClientOptions, 'credentials'>,
   state: ClusterState,
 ): ClusterAccess | undefined {
   const own = authoritiesFor(state, 'kubernetes').trust;
   if (!own.some((ca) => trust.some(({ fingerprint }) => fingerprint === ca.fingerprint))) return undefined;
-  return { kubeconfigServer: { server, serverName }, kubernetesProxy: proxy };
+  return { kubeconfigServer: { server, serverName }, kubernetesProxy: proxy, kubernetesProxySource: proxySource };
 }
 
 /**

@@ -55,12 +55,19 @@ export function createRoutedConnections(
 
   return {
     ...connections,
-    talos: (options) => connections.talos({ proxy: network.access.talosProxy, ...options, ...routeOf(options) }),
+    talos: (options) =>
+      connections.talos({
+        proxy: network.access.talosProxy,
+        proxySource: network.access.talosProxySource,
+        ...options,
+        ...routeOf(options),
+      }),
     kube(options) {
       const { host, port } = splitAddress(URL.parse(options.server)?.host ?? '', 443);
       const target = translate(host, port);
       const moved = target.host === host ? {} : { server: `https://${joinAddress(target)}`, serverName: host };
-      return connections.kube({ proxy: network.access.kubernetesProxy, ...options, ...moved });
+      const { kubernetesProxy: proxy, kubernetesProxySource: proxySource } = network.access;
+      return connections.kube({ proxy, proxySource, ...options, ...moved });
     },
     etcd: (options) =>
       connections.etcd({

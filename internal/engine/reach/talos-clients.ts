@@ -115,6 +115,7 @@ export class TalosClients {
       name,
       ...route,
       proxy: this.#network.access.talosProxy,
+      proxySource: this.#network.access.talosProxySource,
       ...identity,
     });
     if (this.#closing.signal.aborted) client.close();

@@ -1,3 +1,4 @@
+import { withoutLogin } from '../../../pkg/net/index.ts';
 import { addressOfEndpoint, parseTalosconfig, proxyField, type TalosContext } from '../../../pkg/talos/index.ts';
 import type { ListedMachine } from '../../engine/index.ts';
 import { type ClusterAccess, type ClusterStore, StoreError } from '../../store/index.ts';
@@ -20,7 +21,8 @@ export async function newContext(
     name: await view.clusterName(),
     endpoints: used.every((endpoint) => addresses.includes(addressOfEndpoint(endpoint))) ? addresses : used,
     nodes: stored?.nodes ?? [],
-    rest: proxyField(talosProxy),
+    // talosctl has no default port for a proxy, and `spec.proxyUrl` may lack one.
+    rest: proxyField(talosProxy?.includes('@') ? talosProxy : (withoutLogin(talosProxy) ?? talosProxy)),
     trust: [],
     credentials: undefined,
   };

@@ -137,10 +137,11 @@ async function readControlPlane(target: ImportTarget, midRotation = false): Prom
 /** The config of the first endpoint that is a control plane. It is a worker's only if every endpoint is a worker. */
 async function readConfig({ connections, context }: ImportTarget): Promise<{ config: string; address: string }> {
   const { endpoints, trust, credentials } = context;
+  const route = { proxy: proxyOfContext(context), proxySource: 'the talosconfig' };
   let worker: { config: string; address: string } | undefined;
   let failure: unknown;
   for (const address of endpoints.map(addressOfEndpoint)) {
-    const client = connections.talos({ name: address, address, trust, credentials, proxy: proxyOfContext(context) });
+    const client = connections.talos({ name: address, address, trust, credentials, ...route });
     try {
       const config = (await client.configuration('active')).config.expose();
       if (!isWorker(config)) return { config, address };

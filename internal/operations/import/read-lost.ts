@@ -12,7 +12,7 @@ import { readingOf } from '../../engine/unknown.ts';
 import type { Recorded } from '../../rotation/history/choice.ts';
 import { KeyConflictError } from '../../rotation/keys/adopt.ts';
 import { needsPatch } from '../../rotation/keys/route.ts';
-import { throughProxy } from '../../store/access.ts';
+import { throughTalosProxy } from '../../store/access.ts';
 import { attach } from '../../store/attachments.ts';
 import { addChanges } from '../../store/cluster-history.ts';
 import { readKubernetesAccess } from '../../store/directory/access-files.ts';
@@ -124,7 +124,7 @@ async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, c
   const { connections, context, kubeconfigs = [] } = target;
   const cas = [secrets.kubernetes.certificate, ...view.kubernetes.accepted].map(({ fingerprint }) => fingerprint);
   const route = await readKubernetesAccess(createNodeFileSystem(), kubeconfigs, async () => cas);
-  const access = async () => ({ ...throughProxy(proxyOfContext(context)), ...route });
+  const access = async () => ({ ...throughTalosProxy(proxyOfContext(context), 'the talosconfig'), ...route });
   const endpoints = async (): Promise<string[]> => context.endpoints.map(addressOfEndpoint);
   const session = createSession({ connections, clock, store: { access, endpoints } });
   const trust = [secrets.talos.certificate, ...view.talos.accepted, ...context.trust];

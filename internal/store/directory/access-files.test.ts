@@ -32,10 +32,10 @@ it.each([
   ['socks5h://bastion:1080', BASTION],
   ['bastion:3128', 'http://bastion:3128'],
   ['direct', undefined],
-])('without a kubeconfig, the Talos proxy %s gives Kubernetes %s', async (talosProxy, kubernetesProxy) => {
-  const { store } = await aStore(talosProxy);
+])('without a kubeconfig, the Talos proxy %s gives both APIs %s', async (url, kubernetesProxy) => {
+  const { store } = await aStore(url);
 
-  expect(await store.access()).toEqual({ talosProxy, kubernetesProxy });
+  expect(await store.access()).toMatchObject({ talosProxy: kubernetesProxy ?? url, kubernetesProxy });
 });
 
 it('follows a kubeconfig that reaches the cluster without a proxy', async () => {
@@ -43,11 +43,17 @@ it('follows a kubeconfig that reaches the cluster without a proxy', async () => 
   const cluster = { server: 'https://api', 'certificate-authority-data': btoa(bundle.kubernetes.certificate.pem) };
   writeFileSync(path('kubeconfig'), JSON.stringify({ clusters: [{ name: 'prod', cluster }] }));
 
-  expect(await store.access()).toEqual({ talosProxy: BASTION, kubeconfigServer: { server: 'https://api' } });
+  expect(await store.access()).toEqual({
+    talosProxy: BASTION,
+    talosProxySource: path('talosconfig'),
+    kubeconfigServer: { server: 'https://api' },
+  });
 });
 
+const OWN = expect.stringContaining('/own, which overrides any spec.proxyUrl');
+
 it.each([
-  ['192.0.2.11', { talosProxy: BASTION, kubernetesProxy: BASTION }],
+  ['192.0.2.11', { talosProxy: BASTION, kubernetesProxy: BASTION, talosProxySource: OWN, kubernetesProxySource: OWN }],
   ['192.0.2.99', {}],
 ])("takes a user's proxy only for the store's own endpoints: %s", async (endpoint, expected) => {
   const { store, path, writeTalosconfig } = await aStore(BASTION);

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { serverOfKubeconfig } from '../../../pkg/kube/index.ts';
 import { addressOfEndpoint, contextTrusting, parseTalosconfig, proxyOfContext } from '../../../pkg/talos/index.ts';
-import { type ClusterAccess, throughProxy } from '../access.ts';
+import { type ClusterAccess, throughTalosProxy } from '../access.ts';
 import type { StoreFileSystem } from '../files/file-system.ts';
 import { readTextFile } from '../files/text-file.ts';
 import { knownCas } from '../known-cas.ts';
@@ -14,10 +14,14 @@ import type { ClusterStore } from '../store.ts';
 export async function readAccess(
   store: ClusterStore,
   files: StoreFileSystem,
+  talosconfig: string,
   kubeconfigs: readonly string[],
 ): Promise<ClusterAccess> {
   const talosProxy = await readTalosProxy(store).catch(() => undefined);
-  return { ...throughProxy(talosProxy), ...(await readKubernetesAccess(files, kubeconfigs, () => knownCas(store))) };
+  return {
+    ...throughTalosProxy(talosProxy, talosconfig),
+    ...(await readKubernetesAccess(files, kubeconfigs, () => knownCas(store))),
+  };
 }
 
 /**
@@ -39,7 +43,9 @@ export async function readProxiedAccess(
     const addresses = endpoints.map(addressOfEndpoint);
     const proxy =
       context?.endpoints.some((each) => addresses.includes(addressOfEndpoint(each))) && proxyOfContext(context);
-    if (proxy) return { ...throughProxy(proxy), ...(await readKubernetesAccess(files, kubeconfigs, async () => cas)) };
+    if (!proxy) continue;
+    const access = throughTalosProxy(proxy, `${path}, which overrides any spec.proxyUrl`);
+    return { ...access, ...(await readKubernetesAccess(files, kubeconfigs, async () => cas)) };
   }
   return {};
 }
@@ -54,7 +60,7 @@ export async function readKubernetesAccess(
     const found = await readServer(cas, files, path).catch(() => undefined);
     if (found === undefined) continue;
     const { proxy: kubernetesProxy, ...kubeconfigServer } = found;
-    return { kubernetesProxy, kubeconfigServer };
+    return { kubernetesProxy, kubernetesProxySource: kubernetesProxy && path, kubeconfigServer };
   }
   return {};
 }

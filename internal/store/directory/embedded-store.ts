@@ -48,7 +48,7 @@ import {
 } from './operation-files.ts';
 import { createProcesses, type Processes } from './process-identity.ts';
 import { reseal } from './reseal.ts';
-import { findTalosconfig, type TalosconfigSearch } from './talosconfig-file.ts';
+import { findTalosconfig, type TalosconfigSearch, talosconfigSource } from './talosconfig-file.ts';
 import { createWriteLock, type WriteLock } from './write-lock.ts';
 
 /** The options for opening a cluster directory. */
@@ -251,7 +251,8 @@ class DirectoryStore implements EmbeddedStore {
   async access(): Promise<ClusterAccess> {
     const { access, defaultKubeconfigs = [] } = this.#reach;
     const kubeconfigs = [credentialPath(this.directory, 'kubeconfig'), ...defaultKubeconfigs];
-    return { ...(await readAccess(this, this.#files, kubeconfigs)), ...access };
+    const talosconfig = await talosconfigSource(this.#talosconfig);
+    return { ...(await readAccess(this, this.#files, talosconfig, kubeconfigs)), ...access };
   }
 
   readBundle() {

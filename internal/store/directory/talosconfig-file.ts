@@ -42,6 +42,12 @@ export async function findTalosconfig(search: TalosconfigSearch): Promise<string
   return name === config.context ? text : editYaml(text, [{ path: ['context'], value: name }]);
 }
 
+/** The path of the talosconfig that {@link findTalosconfig} reads, for messages. */
+export async function talosconfigSource({ files, directory, defaultTalosconfig }: TalosconfigSearch): Promise<string> {
+  const own = credentialPath(directory, 'talosconfig');
+  return (await files.facts(own).catch(() => undefined)) === undefined ? (defaultTalosconfig ?? own) : own;
+}
+
 async function fromDefault(search: TalosconfigSearch): Promise<Talosconfig | undefined> {
   const path = search.defaultTalosconfig;
   const text = path && (await readTextFile(search.files, path));

@@ -137,7 +137,11 @@ export function openKubernetesStore(
       const [cluster, machines] = await Promise.all([readCluster(), listMachines()]);
       const overrides = machines.flatMap(({ spec }) => (spec.address ? [[spec.hostname, spec.address] as const] : []));
       const { kubernetesEndpoint, proxyUrl } = cluster.spec;
-      return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint, ...throughProxy(proxyUrl) };
+      return {
+        nodeAddresses: Object.fromEntries(overrides),
+        kubernetesEndpoint,
+        ...throughProxy(proxyUrl, 'spec.proxyUrl'),
+      };
     },
     policies: async () => governingPolicies(client, await readCluster()),
     async otherClusters() {

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../clock/index.ts';
 import { createSystemClock } from '../../clock/index.ts';
+import type { ProxySetting } from '../../net/index.ts';
 import type { Certificate, PrivateKeyPem, Secret } from '../../pki/index.ts';
 import { type Binding, createAgent } from './connect.ts';
 import { isKubeError } from './errors.ts';
@@ -43,7 +44,7 @@ export interface ResolvedCredentials {
 }
 
 /** The settings of a client. They are fixed for its lifetime. */
-export interface KubeClientOptions {
+export interface KubeClientOptions extends ProxySetting {
   /** One API server, as `https://host:port`. Ichor checks each node separately, so this is a node's own address. */
   readonly server: string;
   /** The CAs that may have signed the server's certificate. During a rotation: the old one and the new one. */
@@ -51,8 +52,6 @@ export interface KubeClientOptions {
   readonly credentials: Credentials;
   /** The name to verify the server's certificate against, if it differs from the host of `server`. */
   readonly serverName?: string | undefined;
-  /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
-  readonly proxy?: string | undefined;
   /** Opens each connection in place of TCP and the proxy. The server is verified inside it as usual. */
   readonly tunnel?: Binding['tunnel'];
   /** Timeout for one call in ms, including connecting. It is renewed while a reply keeps arriving. Default 30,000. */
@@ -206,6 +205,7 @@ function bind(options: KubeClientOptions): Binding {
     credentials: options.credentials,
     serverName: options.serverName,
     proxy: options.proxy,
+    proxySource: options.proxySource,
     tunnel: options.tunnel,
     connectDeadlineMs: options.connectDeadlineMs ?? CONNECT_DEADLINE_MS,
     clock: options.clock ?? createSystemClock(),

@@ -1,24 +1,22 @@
-import { once } from 'node:events';
 import { Agent } from 'node:https';
 import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../clock/index.ts';
-import { dial } from '../../net/index.ts';
+import { dial, type ProxySetting, proxyNote, secured } from '../../net/index.ts';
 import { type Certificate, toPkcs8 } from '../../pki/index.ts';
 import type { Credentials } from './client.ts';
 import { ConnectFailure, connectFailure } from './failure.ts';
 import { type ClientIdentity, identityFor } from './identity.ts';
 
 /** The settings that all connections of one client share, such as the server, trusted CAs and credentials. */
-export interface Binding {
+export interface Binding extends ProxySetting {
   readonly server: string;
   readonly host: string;
   readonly port: number;
   readonly trust: readonly Certificate[];
   readonly credentials: Credentials;
   readonly serverName: string | undefined;
-  readonly proxy: string | undefined;
   readonly tunnel: ((signal: AbortSignal) => Promise<Duplex>) | undefined;
   readonly connectDeadlineMs: number;
   readonly clock: Clock;
@@ -101,7 +99,9 @@ async function openOnce(binding: Binding, identity: ClientIdentity, trust: reado
       trust: binding.trust,
       connectDeadlineMs: binding.connectDeadlineMs,
     };
-    throw connectFailure(stop.signal.aborted ? stop.signal.reason : error, state);
+    const failure = connectFailure(stop.signal.aborted ? stop.signal.reason : error, state);
+    if (socket === undefined && binding.tunnel === undefined) failure.message += proxyNote(binding);
+    throw failure;
   } finally {
     stop.abort();
     binding.closing.signal.removeEventListener('abort', onClosing);
@@ -128,9 +128,7 @@ async function handshake(
       return wrongName;
     },
   });
-  // Prevent unhandled errors. After the handshake, the request that uses this connection reports them.
-  tls.on('error', () => undefined);
-  await once(tls, 'secureConnect', { signal });
+  await secured(tls, signal);
   if (tls.authorized) return tls;
   const facts = { unauthorized: tls.authorizationError, wrongName, peer: tls.getPeerX509Certificate(), expectedName };
   throw Object.assign(new Error('the server certificate is not trusted'), facts);

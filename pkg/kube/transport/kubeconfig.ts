@@ -87,7 +87,7 @@ export async function fromKubeconfig(text: string, options: KubeconfigOptions = 
     trust: await readTrust(cluster, where, directory),
     credentials: readCredentials(text, user, { where, userName, context, directory }, login),
     ...(cluster['tls-server-name'] === undefined ? {} : { serverName: cluster['tls-server-name'] }),
-    ...(cluster['proxy-url'] ? { proxy: cluster['proxy-url'] } : {}),
+    ...(cluster['proxy-url'] ? { proxy: cluster['proxy-url'], proxySource: where } : {}),
   };
 }
 
