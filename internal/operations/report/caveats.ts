@@ -1,5 +1,5 @@
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
-import { AFTER_LEAK_ADVICE } from '../../rotation/clients/report.ts';
+import { AFTER_LEAK_ADVICE, ERASED_BY_REBOOTS } from '../../rotation/clients/report.ts';
 import { isStandingLimit } from '../../store/client-evidence.ts';
 import type { Evidence } from '../../store/evidence.ts';
 
@@ -41,7 +41,7 @@ export function caveatsOf(evidence: Evidence): Caveat[] {
         isStanding: target === 'cluster-identity' && outcome === 'indirect',
       })),
     ...evidence.gaps.map(gap),
-    ...clientCaveats(evidence),
+    ...clientCaveats(evidence, isAfterLeak),
     ...targets.flatMap((target) => LIMITS[target] ?? []).map(standing),
     ...(untouched.length === 0
       ? []
@@ -51,13 +51,13 @@ export function caveatsOf(evidence: Evidence): Caveat[] {
   ];
 }
 
-function clientCaveats({ oldCredentialUse: use, accessChanges }: Evidence): Caveat[] {
+function clientCaveats({ oldCredentialUse: use, accessChanges }: Evidence, isAfterLeak: boolean): Caveat[] {
   const unlisted = (use?.total ?? 0) - (use?.clients.length ?? 0);
   const advice = { text: AFTER_LEAK_ADVICE, isStanding: !use?.total && !accessChanges?.added.length };
   return [
     ...(use?.limits ?? []).map((limit) => ({
       text: `Use of old credentials: ${limit}`,
-      isStanding: isStandingLimit(limit),
+      isStanding: isStandingLimit(limit) || (!isAfterLeak && limit.endsWith(ERASED_BY_REBOOTS)),
     })),
     ...(unlisted > 0 ? [gap(`${unlisted} more clients used old credentials and are not listed.`)] : []),
     ...(accessChanges === undefined ? [] : [...accessChanges.unchecked.map(gap), advice]),

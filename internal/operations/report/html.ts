@@ -28,6 +28,8 @@ th { background: #8882; }
 ul.warning { padding: 12px 16px 12px 32px; }
 #result { padding: 12px 16px; font-size: 1.1rem; font-weight: 600; }
 #proof th:nth-child(-n + 2) { width: 11%; }
+#proof th:nth-child(4) { width: 33%; }
+#proof td:nth-child(4) { white-space: pre-line; }
 `;
 
 /** One self-contained page with no script and no external resource. */
@@ -36,7 +38,9 @@ export function reportHtml(report: Report, caveats: readonly Caveat[]): string {
   const gaps = caveats.filter(({ isStanding }) => !isStanding).map(({ text }) => text);
   const limits = caveats.filter(({ isStanding }) => isStanding).map(({ text }) => text);
   const verdict = verdictOf(secrets, gaps.length);
-  const proofs = secrets.filter(({ result, answer }) => result !== 'not rotated' || answer !== '');
+  const proofs = secrets
+    .filter(({ result, answer }) => result !== 'not rotated' || answer !== '')
+    .map((row) => ({ ...row, where: byService(row.where) }));
   const details = {
     'Stored as': report.cluster,
     Operation: `${report.operation} (${report.type}, UID ${report.uid})`,
@@ -87,6 +91,15 @@ export function reportHtml(report: Report, caveats: readonly Caveat[]): string {
     '</main></body></html>',
     '',
   ].join('\n');
+}
+
+/** Turns a list such as `apid of cp1 (ADDRESS), apid of w1 (ADDRESS)` into one line for each service, with its nodes. */
+function byService(where: string): string {
+  const places = where.split(', ').map((place) => /^(?:the )?(.+) of (\S+)(?: \(.*\))?$/.exec(place));
+  if (!places.every((place) => place !== null)) return where;
+  return [...Map.groupBy(places, ([, service]) => service)]
+    .map(([service, group]) => `${service}: ${[...new Set(group.map(([, , node]) => node))].join(', ')}`)
+    .join('\n');
 }
 
 function terms(values: Readonly<Record<string, string>>): string[] {

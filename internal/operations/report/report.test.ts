@@ -110,6 +110,42 @@ describe('the content of an operation report', () => {
     expect(rest.at(-1)).toMatch(/^Standing limits.* covers .*load balancer.*Not rotated.*Copies of the old keys/s);
   });
 
+  it('gives each service one line, with its nodes', async () => {
+    const places = ['apid of cp1 ([fd00::1]:50000)', 'trustd of cp1 (10.0.0.1:50001)', 'apid of w1'];
+    const probes = places.map((where) => ({ target: 'talos', what: '', where, outcome: 'refused', message: '' }));
+    await writeEvidence(store, { ...evidence, operation: 'lines', probes });
+
+    expect((await reportOn('lines')).html).toContain('"Where">apid: cp1, w1\ntrustd: cp1<');
+  });
+
+  it.each([
+    ['its own reboots', 'success', {}],
+    ['no reboot', 'warning', { rebootedAt: '' }],
+    ['a leak', 'warning', { leftToUser: [] }],
+    ['an unreadable log', 'warning', { problem: 'permission denied' }],
+  ])(
+    'with a gap in the logs and %s is a %s',
+    async (_, tone, { rebootedAt = '2026-12-01T00:00:00Z', problem, leftToUser }) => {
+      const observation = anObservation({ stage: 'Finalizing' });
+      const { operation } = observation;
+      const status = {
+        ...operation.status,
+        caRotation: { ...operation.status.caRotation, etcdRebootEndedAt: rebootedAt },
+      };
+      const limits = limitsOf({ coverage: [{ api: 'talos', node: 'cp1', span: { from: now, to: now }, problem }] });
+      const clients = { list: [], limits, covered: { from: new Date(now).toISOString() } };
+      const refusals = ['talos', 'kubernetes'].map((target) => ({ ...evidence.probes[0], target }));
+      const found = evidenceOf({ ...observation, operation: { ...operation, status }, clients, refusals });
+      await writeEvidence(store, { ...found, operation: 'gap', leftToUser });
+
+      const { html, json } = await reportOn('gap');
+
+      expect(html).toContain(`id="result" class="${tone}"`);
+      expect(/Standing limits.*logs do not cover/s.test(html)).toBe(rebootedAt !== '' && !leftToUser);
+      expect(JSON.parse(json).report.notVerified).toContainEqual(expect.stringContaining('logs do not cover'));
+    },
+  );
+
   it('counts a secret that was not rotated as a gap after a leak', async () => {
     await writeEvidence(store, { ...evidence, operation: 'leak', leftToUser: ['Passwords.'] });
 

@@ -32,6 +32,11 @@ export function limitsOf(logs: Logs): string[] {
   ];
 }
 
+/** Whether apid's log is among those that these limits describe. Unlike the audit log, it does not survive a reboot. */
+export function concernApidLog(limits: readonly string[]): boolean {
+  return limits.some((limit) => limit.includes(LOG_NAMES.talos));
+}
+
 /** The limits that complete logs would not have. */
 export function gapsOf(logs: Logs): string[] {
   return [...byApi(logs, gapsOfLog), ...generalGaps(logs)];

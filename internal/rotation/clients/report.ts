@@ -1,5 +1,6 @@
 import { type ClientStatus, MAX_NAMED_CLIENTS } from '../../../api/v1alpha1/clients.ts';
 import type { Observation } from '../observation.ts';
+import { concernApidLog } from './limits.ts';
 
 /** The clients that used an old or unknown credential after a rotation started. */
 export interface OldCredentialUse {
@@ -9,6 +10,9 @@ export interface OldCredentialUse {
   /** Set if the logs do not cover the rotation from its start. */
   readonly isPartial?: boolean | undefined;
 }
+
+/** Stored results are recognized by this sentence, so it must not change. */
+export const ERASED_BY_REBOOTS = "The rotation rebooted nodes, and a reboot erases apid's log.";
 
 /**
  * Lists the clients that used an old or unknown credential after the rotation started; `undefined` if no log was read.
@@ -27,10 +31,12 @@ export function oldCredentialUse({
   const { covered, limits } = summary;
   const isWhole = covered !== undefined && covered.from <= startedAt;
   const since = covered === undefined ? '' : ` They have no gaps from ${covered.from.slice(0, 19)}Z.`;
+  const hasRebooted = Boolean(operation.status.caRotation.etcdRebootEndedAt);
+  const why = covered && hasRebooted && concernApidLog(limits) ? ` ${ERASED_BY_REBOOTS}` : '';
   return {
     total: used.length,
     clients: used.slice(0, MAX_NAMED_CLIENTS),
-    limits: isWhole ? limits : [`The logs do not cover the whole rotation.${since}`, ...limits],
+    limits: isWhole ? limits : [`The logs do not cover the whole rotation.${since}${why}`, ...limits],
     ...(!isWhole && { isPartial: true }),
   };
 }
