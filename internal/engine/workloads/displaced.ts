@@ -8,6 +8,8 @@ import { endOf } from '../../rotation/outcomes/switches.ts';
 export interface PlacedPod extends PodHealth {
   readonly findsNoNode: boolean;
   readonly isKeptRunning: boolean;
+  /** A pod with a negative priority is meant to give way, as an autoscaler's placeholder is. */
+  readonly priority: number;
 }
 
 /**
@@ -21,8 +23,8 @@ export async function wasDisplaced(
   pods: readonly PlacedPod[],
 ): Promise<boolean> {
   const startedAt = Date.parse(operation.metadata.creationTimestamp);
-  const isSuccessor = ({ findsNoNode, isKeptRunning, createdAt }: PlacedPod): boolean =>
-    findsNoNode && isKeptRunning && createdAt >= startedAt && createdAt <= endOf(operation);
+  const isSuccessor = ({ findsNoNode, isKeptRunning, priority, createdAt }: PlacedPod): boolean =>
+    findsNoNode && isKeptRunning && priority >= 0 && createdAt >= startedAt && createdAt <= endOf(operation);
   if (!pods.some(isSuccessor) || pods.some(({ trouble }) => trouble === undefined)) return false;
   const hasStoppedPods = operation.status.caRotation.workloads?.some(({ action }) => action !== 'Left') === true;
   return hasStoppedPods && (await readCreation(client, workload)) < startedAt;

@@ -138,6 +138,7 @@ describe('a workload that Ichor did not stop', () => {
     ['was created in the operation', [unplaced(900)], [], { age: 900 }],
     ['still has a ready pod', [READY, unplaced(900)], []],
     ['has a scheduling gate', [unplaced(900, 'SchedulingGated')], []],
+    ['is meant to give way', [{ ...unplaced(900), spec: { ...unplaced(900).spec, priority: -10 } }], []],
     ['is a Job', [ownedBy('batch/v1', 'Job')], []],
   ])('and that %s', async (...[, pods, expected, { action = 'Drained', ...options } = {}]) => {
     expect(await judge({ ...OTHER, action }, pods, { owners: [], bindings: [], ...options })).toMatchObject(expected);

@@ -104,7 +104,10 @@ async function readRunning(
 ): Promise<Running[]> {
   const byUid = new Map<
     string,
-    Pick<Pod, 'secrets' | 'trouble' | 'isUnstable' | 'restarts' | 'isNodeDown' | 'isKeptRunning' | 'findsNoNode'>
+    Pick<
+      Pod,
+      'secrets' | 'trouble' | 'isUnstable' | 'restarts' | 'isNodeDown' | 'isKeptRunning' | 'findsNoNode' | 'priority'
+    >
   >();
   const groups = await groupPodOwners(client, {}, (pod) => {
     const { nodeName = '', restartPolicy = 'Always' } = pod.spec;
@@ -114,6 +117,7 @@ async function readRunning(
       isUnstable: isUnstable(pod, now),
       restarts: Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount = 0 }) => restartCount)),
       findsNoNode: findsNoNode(pod),
+      priority: pod.spec.priority ?? 0,
       isNodeDown: unreadyNodes.includes(nodeName),
       isKeptRunning: restartPolicy === 'Always' && controllerOf(pod) !== undefined,
     });
