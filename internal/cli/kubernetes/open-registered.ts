@@ -18,6 +18,8 @@ import { loadKubeconfig } from '../../store/kubernetes/kubeconfig.ts';
 import { accessOf } from '../access.ts';
 import { CliError, explainError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
+import { directoryOf } from '../open-cluster.ts';
+import { printLine } from '../output.ts';
 import { ownProxies } from './own-proxies.ts';
 import { credentialsHome, exportCommand, findHandOffKubeconfig, isLockedOut } from './restore-access.ts';
 import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
@@ -65,7 +67,7 @@ const UID_DIGITS = 8;
 export async function openRegistered(
   invocation: Invocation,
   names: 'cluster' | 'operation',
-  isPatient: boolean = waitsForApi(invocation),
+  unknownTypeMs?: number,
 ): Promise<RegisteredCluster> {
   const management = await connectManagement(managementOptions(invocation));
   const { options: route } = await loadKubeconfig(managementOptions(invocation));
@@ -73,9 +75,10 @@ export async function openRegistered(
   const base = withHandoffFallback(management.client, route, () =>
     directory === undefined ? undefined : credentialFiles(directory),
   );
-  const within = (windowMs: number): KubeClient => withRetry(base, retryPolicy(invocation, windowMs));
+  const within = (windowMs: number, more?: Partial<RetryPolicy>): KubeClient =>
+    withRetry(base, { ...retryPolicy(invocation, windowMs), ...more });
   try {
-    const first = within(isPatient ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS);
+    const first = within(waitsForApi(invocation) ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS, { unknownTypeMs });
     const resource = await selectCluster({ client: first, namespace: management.namespace }, invocation, names);
     directory ??= defaultDirectory(invocation, resource);
     return registered(invocation, management, { resource, directory, client: within(RETRY_WINDOW_MS) }, route);
@@ -98,7 +101,7 @@ async function isKnownHere(invocation: Invocation): Promise<boolean> {
 
 /**
  * Tries the controller after no cluster directory was found. If that fails too, reports both. The user may only be in
- * the wrong directory, so this does not wait for a controller of which there is no sign.
+ * the wrong directory, so this says where it looked before any long wait, and gives up on a cluster without Ichor's CRDs.
  */
 export async function fallBackToController(
   invocation: Invocation,
@@ -106,9 +109,13 @@ export async function fallBackToController(
   noDirectory: Error,
 ): Promise<RegisteredCluster> {
   if (kubeconfigFiles(managementOptions(invocation)).length === 0) throw noDirectory;
+  if (waitsForApi(invocation))
+    printLine(
+      invocation.environment.stderr,
+      `note: found no bundle in ${directoryOf(invocation)}, so trying the controller`,
+    );
   try {
-    const isPatient = waitsForApi(invocation) && (await isKnownHere(invocation));
-    return await openRegistered(invocation, names, isPatient);
+    return await openRegistered(invocation, names, (await isKnownHere(invocation)) ? undefined : FIRST_CALL_WINDOW_MS);
   } catch (error) {
     if (error instanceof UnusableOperationError) throw error;
     const { exit, message, advice } = explainError(error);

@@ -68,29 +68,40 @@ describe('with the controller', () => {
 });
 
 describe.each(['cluster rotate-ca prod --yes --follow', 'cluster credentials prod --acknowledge'])('%s', (line) => {
-  /** How long the command sleeps, on a simulated clock, while the API server of its kubeconfig serves no TalosClusters. */
-  async function patience(home: string, ...options: string[]): Promise<number> {
+  /** How long the command sleeps, on a simulated clock, while the API server of its kubeconfig gives only this status. */
+  async function patience(home: string, status: number, ...options: string[]): Promise<number> {
     const api = createManagementApi(createManualClock(), namespace);
-    const answer = () => failure(404, 'NotFound', 'the server could not find the requested resource');
+    const answer = () => failure(status, 'NotFound', 'the server could not find the requested resource');
     await using server = await serveManagement({ ...api, answer }, { context: 'management', namespace });
     writeFileSync(join(home, 'config'), server.kubeconfig);
-    const { environment } = aCliEnvironment({ directory: home, home, env: { KUBECONFIG: join(home, 'config') } });
+    const { environment, printed } = aCliEnvironment({
+      directory: home,
+      home,
+      env: { KUBECONFIG: join(home, 'config') },
+    });
     let slept = 0;
+    const notes: string[] = [];
     const sleep = async (ms: number, signal: AbortSignal) => {
       if (signal !== environment.interrupted) return environment.clock.sleep(ms, signal);
+      if (options.length === 0) notes.push(printed.stderr);
       slept += ms;
     };
     const clock = { ...environment.clock, sleep, monotonic: () => slept };
     expect(await runCli([...line.split(' '), ...options], { ...environment, clock })).not.toBe(0);
+    for (const note of notes) expect(note).toContain(`found no bundle in ${home}`);
     return slept;
   }
 
-  it('waits for the API only if a controller is known to be meant', async () => {
+  it('waits for an API server that is away, even without a sign of a controller', async () => {
+    expect(await patience(anEmptyFolder(), 503)).toBeGreaterThan(500_000);
+  });
+
+  it('waits for the CRDs only if a controller is known to be meant', async () => {
     const home = anEmptyFolder();
-    expect(await patience(home)).toBeLessThan(10_000);
-    expect(await patience(home, '-n', namespace)).toBeGreaterThan(500_000);
+    expect(await patience(home, 404)).toBeLessThan(10_000);
+    expect(await patience(home, 404, '-n', namespace)).toBeGreaterThan(500_000);
     mkdirSync(join(home, '.ichor/clusters/prod-0123abcd'), { recursive: true });
-    expect(await patience(home)).toBeGreaterThan(500_000);
+    expect(await patience(home, 404)).toBeGreaterThan(500_000);
   });
 });
 
