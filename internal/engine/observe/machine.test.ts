@@ -100,6 +100,14 @@ async function lookAt(
 }
 
 describe('observing a control plane', () => {
+  it("does not count etcd's lack of a leader among its alarms", async () => {
+    const status = async () => ({ errors: ['etcdserver: no leader', 'memberID:1 alarm:NOSPACE'] });
+
+    const { seen } = await lookAt('answers', { etcd: { status, members: async () => [], alarms: async () => [] } });
+
+    expect(seen.talos.value.etcd.value).toMatchObject({ leaderId: undefined, alarms: ['memberID:1 alarm:NOSPACE'] });
+  });
+
   it("measures the age of the node's Lease before calling the Talos API, which may be slow", async () => {
     const clock = createManualClock(Date.UTC(2026, 10, 5, 12));
     const heartbeats = createHeartbeats(clock);

@@ -188,13 +188,15 @@ async function readEtcd(client: TalosMachine): Promise<EtcdReading> {
   const addresses = urls
     .map((url) => splitAddress(URL.parse(url)?.host ?? '', 0).host)
     .filter((host) => isIP(host) !== 0);
+  // etcd lists the lack of a leader beside its alarms, but that cannot be disarmed.
+  const errors = status.errors.filter((error) => status.leader !== undefined || !error.endsWith('no leader'));
   return {
     ...(addresses.length > 0 && { addresses }),
     memberId: status.memberId,
     leaderId: status.leader,
     size: sizeOf(status),
     members: members.map(({ id, name, learner }) => ({ id, name, learner })),
-    alarms: [...alarms.map(({ alarm, memberId }) => `${alarm} of member ${memberId}`), ...status.errors],
+    alarms: [...alarms.map(({ alarm, memberId }) => `${alarm} of member ${memberId}`), ...errors],
   };
 }
 
