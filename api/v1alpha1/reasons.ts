@@ -36,15 +36,15 @@ export const REASONS = {
     'An operation with this name has already completed on this cluster, so this one does not run. Delete it. To rotate again, use another name.',
   // Failures to read the nodes or Kubernetes.
   MachineUnknown:
-    'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address. To continue without a worker, pass --exclude-node; if it misses the rotation, it may need a reset to rejoin.',
+    'If no node answers, check the route, VPN or proxy between Ichor and the cluster. Otherwise check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address. To continue without a worker, pass --exclude-node; if it misses the rotation, it may need a reset to rejoin.',
   MachineUntrusted:
     'The node rejects the client certificate, or serves a certificate from an unknown CA. Compare the fingerprints with ichor cluster status.',
   MachineInMaintenance:
     'The node is in maintenance mode. Give it a config, or remove it. During a rotation, prepare that config with ichor operation join-config; otherwise generate it from the current bundle.',
   MachineListIncomplete:
-    'Kubernetes, etcd and discovery list different nodes. Wait, or remove the nodes that no longer exist. Ichor cannot rotate a node without a Node object (skipNodeRegistration): let it register, or remove it from the cluster.',
+    'If no API server answers, check the route, VPN or proxy between Ichor and the cluster, and then the control planes. If Kubernetes, etcd and discovery list different nodes, wait, or remove the nodes that no longer exist. Ichor cannot rotate a node without a Node object (skipNodeRegistration): let it register, or remove it from the cluster.',
   KubernetesUnknown:
-    'No Kubernetes API server is reachable. Check the control planes. The rotation continues when one responds.',
+    'No Kubernetes API server is reachable. Check the route, VPN or proxy between Ichor and the cluster, and then the control planes. The rotation continues when one responds.',
   // Reasons from the health checks before a node is changed.
   EtcdNotWhole:
     'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',

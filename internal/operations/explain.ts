@@ -1,13 +1,16 @@
 import type { Remedies, TalosOperation } from '../../api/v1alpha1/index.ts';
 import { messageOf } from '../../pkg/errors/index.ts';
+import { withProxyAdvice } from '../../pkg/net/index.ts';
 import { reportsFailureOf } from '../engine/failures.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
+import type { Observation } from '../rotation/observation.ts';
 import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
-import { explainedText } from '../rotation/report-text.ts';
+import { CHECK_ROUTE, isOutOfReach } from '../rotation/remedies/nodes.ts';
+import { explainedText, hasCause } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
@@ -44,6 +47,13 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
   ];
 }
 
+/** The advice for a wait while no node can be read. Nothing is then known about the list of nodes. */
+function withRouteFirst(explanation: Explanation, { machinesIncomplete }: Observation): Explanation {
+  const own = explanation.reason === 'MachineListIncomplete' ? '' : ` ${explanation.advice}`;
+  const advice = `${CHECK_ROUTE} Then check that the control planes and their API servers are running.${own}`;
+  return { ...explanation, advice: withProxyAdvice(advice, machinesIncomplete) };
+}
+
 /**
  * Reports "blocked" where the engine would wait or retry, if the stored status is already blocked on that problem. A
  * new process would retry first, but the status shows that retrying has not helped.
@@ -77,7 +87,9 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
     const own = remediesOf(decision, observation);
     const remedies = own && (await withStoreFirst(own, live));
     const reported = { ...decision, ...explainedText(decision, observation, own) };
-    return { explanation: explain(operation, reported, remedies), source: { looked: 'now' } };
+    const explanation = explain(operation, reported, remedies);
+    const isLost = remedies === undefined && hasCause(reported) && isOutOfReach(observation);
+    return { explanation: isLost ? withRouteFirst(explanation, observation) : explanation, source: { looked: 'now' } };
   } catch (error) {
     const problem = messageOf(error);
     return { explanation: explain(operation), source: { looked: 'stored', problem } };

@@ -19,6 +19,12 @@ export interface FinishedAbort {
   readonly steps: readonly OwnerStep[];
 }
 
+/** The page is built without reading the nodes, so this must still be true after the reboots. */
+const REBOOT_STEP: OwnerStep = {
+  text: 'Until a control plane has rebooted, its etcd may trust the discarded CA. Reboot any that still need it',
+  command: 'config apply',
+};
+
 /** How an operation that is gone was aborted. `undefined` unless the audit trail shows that its abort finished. */
 export async function readFinishedAbort(store: ClusterStore, name: string): Promise<FinishedAbort | undefined> {
   const { entries } = await store.readAudit();
@@ -29,13 +35,17 @@ export async function readFinishedAbort(store: ClusterStore, name: string): Prom
   const own = last.stage === 'Pending' ? [] : named.filter(({ uid }) => uid === named.at(-1)?.uid);
   const values = await readValues(store, (await store.readState()).bundle);
   const replaced = targetsOf(own.filter(({ outcome }) => outcome === 'replaced'));
+  const discarded = targetsOf(own.filter(({ outcome }) => outcome === 'abandoned'));
   return {
     time: last.time,
     message: last.message,
-    discarded: targetsOf(own.filter(({ outcome }) => outcome === 'abandoned')),
+    discarded,
     replaced,
     leaked: targetsOf((await readLeaks(store)).filter((leak) => recordedValue(leak) === values[leak.target])),
-    steps: replaced.length > 0 ? afterBundleChange({ unexported: await unexportedName(store) }) : [],
+    steps: [
+      ...(discarded.includes('etcd') ? [REBOOT_STEP] : []),
+      ...(replaced.length > 0 ? afterBundleChange({ unexported: await unexportedName(store) }) : []),
+    ],
   };
 }
 

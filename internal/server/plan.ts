@@ -1,6 +1,13 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import { CA_TARGETS, isCaTarget, KEY_TARGETS, TARGETS, TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  isCaTarget,
+  KEY_TARGETS,
+  type Remedies,
+  TARGETS,
+  TalosOperation,
+} from '../../api/v1alpha1/index.ts';
 import {
   type CreateOperationRequest,
   type PlanOperationRequest,
@@ -155,11 +162,17 @@ export function planResponse(
       source: source && { name: source.name, fingerprint: source.fingerprint, details: sourceLines(source).slice(1) },
       approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],
       blocker: withSelection(blocked?.message ?? '', selection),
-      advice: blocked?.possible
-        ? 'Leave those secrets out. Nothing was changed.'
-        : withSelection(blocked?.advice ?? '', selection),
+      advice: withSelection(
+        blocked?.possible ? adviceWithoutFlags(blocked.remedies) : (blocked?.advice ?? ''),
+        selection,
+      ),
     },
   });
+}
+
+/** The CLI's advice for secrets that cannot be rotated names `--only`, which a form does not have. */
+function adviceWithoutFlags(remedies: Remedies): string {
+  return [...remedies.map(({ description }) => description), 'Nothing was changed.'].join(' ');
 }
 
 function rebootsIn(stage: PlanStage | undefined): { reboots: string[]; rebootsText?: string } {

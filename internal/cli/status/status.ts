@@ -111,7 +111,7 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
   return [
     `cluster ${cluster ?? unnamed} in ${location}`,
     ...(pair ? [`pair ${pair.policy}: role ${pair.role}, revision ${pair.revision}`] : []),
-    ...(conditions === undefined ? [] : ['', conditionTable(conditions)]),
+    ...(conditions === undefined ? [] : ['', 'as the controller last reported:', conditionTable(conditions)]),
     '',
     secretTable(status),
     '',

@@ -79,6 +79,8 @@ export interface AdvisedStep {
   readonly move?: Move;
   /** The option to add to the refused command, if the advice is to run that command again. */
   readonly option?: Remedy;
+  /** Whether the step rotates fewer secrets than the user asked for. A list of remedies gives every cure before it. */
+  readonly omitsTargets?: boolean;
 }
 
 /** Why an action is refused. Nothing has changed. */

@@ -184,11 +184,13 @@ async function waysAround(
   refused: Refused,
 ): Promise<Refusal['first']> {
   const { move, facts, observation } = refused;
+  const all = [blocker, ...limits].flatMap((each) => remediesFor(each, observation));
+  const remedies = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()];
   const steps = [
     ...(MAY_BE_DRIFT.includes(blocker.reason) ? await forDrift(refused) : []),
     ...forControlPlanes(blocker, observation),
     ...(limits.length > 0 ? [withoutTargets(limits, refused)] : []),
-    ...stepsOf(facts, move, remediesFor(blocker, observation)),
+    ...stepsOf(facts, move, remedies),
   ];
   return orByHand(steps, adviceFor(blocker.reason));
 }
@@ -216,10 +218,26 @@ async function forDrift({ move, facts, observation }: Refused): Promise<AdvisedS
   return [...repair, changedRotation(facts, move, { excludeNodes }, option)];
 }
 
+/** The status shows this step alone, because it can run now. Its text there begins with the best cure for each limit. */
 function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observation }: Refused): AdvisedStep {
   const targets = possibleTargets(observation.operation, limits);
-  const step = changedRotation(facts, move, { targets }, fix(`Rotate only the other secrets: ${targets.join(', ')}.`));
-  return { ...step, advice: { ...step.advice, description: `This cluster cannot rotate ${limitsText(limits)}.` } };
+  const cost = costOfOmitting(move.operation, limits);
+  const option = fix([`Otherwise, rotate only the other secrets: ${targets.join(', ')}.`, ...cost].join(' '));
+  const step = changedRotation(facts, move, { targets }, option);
+  const cures = new Set(limits.map((each) => remediesFor(each, observation)[0].description));
+  const sentences = [
+    `This cluster cannot rotate ${limitsText(limits)}.`,
+    ...cures,
+    'Otherwise, rotate only the other secrets.',
+    ...cost,
+  ];
+  return { ...step, advice: { ...step.advice, description: sentences.join(' ') }, omitsTargets: true };
+}
+
+/** After a leak, the warning against leaving out these targets. */
+export function costOfOmitting(operation: TalosOperation, limits: readonly RefusedTarget[]): string[] {
+  const targets = limits.map(({ target }) => target).join(', ');
+  return isLeakResponse(operation) ? [`What you leave out stays leaked: ${targets}.`] : [];
 }
 
 /** The targets of an operation that this cluster is able to rotate. */

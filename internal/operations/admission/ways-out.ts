@@ -83,7 +83,10 @@ function personsStep({ kind }: Move, { message, first }: Refusal, step: AdvisedS
 /** The next steps to recommend after a refusal. Every other command that they suggest passes admission. */
 export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): Promise<Remedies> {
   const found: Remedy[] = [];
-  for (const step of refusal.first) {
+  const rank = ({ omitsTargets, advice }: AdvisedStep): number =>
+    advice.intent?.kind === 'abort' ? 2 : Number(omitsTargets === true);
+  const steps = refusal.limits?.length ? refusal.first.toSorted((a, b) => rank(a) - rank(b)) : refusal.first;
+  for (const step of steps) {
     // Skip a step whose check throws, so that an unreadable node does not replace the refusal with another error.
     const advice = step.option ?? (await followable(step, facts, [kind]).catch(() => undefined))?.advice;
     if (advice === undefined || found.some((each) => isSame(each, advice))) continue;

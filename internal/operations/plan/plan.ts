@@ -2,6 +2,7 @@ import {
   adviceText,
   type OperationSpec,
   type Remedies,
+  remedyText,
   type TalosOperation,
   type Target,
   targetsOfOperation,
@@ -19,7 +20,6 @@ import type { Observation } from '../../rotation/observation.ts';
 import { copyNotes, type SecretCopies } from '../../rotation/owner-steps/copies.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
 import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
-import { remediesFor } from '../../rotation/remedies/index.ts';
 import { sourceNotes } from '../../rotation/source/plan.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import { plannedRestarts, totalOf } from '../../rotation/workloads/estimate.ts';
@@ -28,7 +28,7 @@ import { readBackups } from '../../store/backup-catalog.ts';
 import { admit } from '../admission/admit.ts';
 import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
 import type { Refusal, Rotate } from '../admission/move.ts';
-import { limitsText, observeStart, possibleTargets } from '../admission/rotation.ts';
+import { costOfOmitting, limitsText, observeStart, possibleTargets } from '../admission/rotation.ts';
 import { ownAdvice, unchangedBy, waysOut } from '../admission/ways-out.ts';
 import type { ClientList } from '../clients/list.ts';
 import { type PreviewOptions, previewClients } from '../clients/preview.ts';
@@ -325,19 +325,17 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
       remedies,
     };
   const possible = possibleTargets(move.operation, limits);
-  // Offer remedies only if the number of control planes blocks a target: unlike the Talos version, it is quick to fix.
-  const cures = limits
-    .filter((each) => each.reason === 'ClusterTransitioning')
-    .slice(0, 1)
-    .flatMap((each) => (move.observation ? remediesFor(each, move.observation) : []));
+  // The last remedy leaves out the targets.
+  const cures = remedies.slice(0, -1).map((each) => remedyText(each, facts.commandText));
   return {
     message: `this cluster cannot rotate ${limitsText(limits)}`,
     advice: [
-      unchangedBy(move),
-      ...cures.map(({ description }) => description),
+      ...cures,
       `To rotate the other secrets, use --only ${possible.join(',')}`,
-    ].join(' '),
-    remedies: [{ action: 'fix', description: `Rotate only the other secrets: ${possible.join(', ')}.` }, ...cures],
+      ...costOfOmitting(move.operation, limits),
+      unchangedBy(move),
+    ].join('\n'),
+    remedies,
     possible,
   };
 }

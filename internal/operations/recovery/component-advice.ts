@@ -9,14 +9,15 @@ const MEMBERSHIP =
   "Compare talosctl etcd members with the control planes. Let a new one finish joining. If a member's machine is gone for good, remove the member with talosctl etcd remove-member.";
 
 /** What to do about a fault of etcd, if there is one. */
-export function etcdAdvice({ etcd = [], unreadPlanes = [], incomplete }: Compared): string | undefined {
+export function etcdAdvice({ etcd = [], unreadPlanes = [], incomplete, addresses }: Compared): string | undefined {
   if (etcd.length === 0) return undefined;
   const sick = etcd.flatMap(({ kind, node }) => (kind === 'member' && node ? [node] : []));
   if (sick.length === 0) return etcd.some(({ kind }) => kind === 'alarm') ? adviceFor('EtcdAlarm') : MEMBERSHIP;
+  const talosctl = talosctlFor(sick, addresses);
   return [
     unreadPlanes.length > 0 &&
       `Make ${someNames(unreadPlanes)} reachable, because etcd needs a majority of its members.`,
-    `Check etcd on ${someNames(sick)} with talosctl -n ADDRESS service etcd and talosctl -n ADDRESS logs etcd.`,
+    `Check etcd on ${someNames(sick)} with ${talosctl} service etcd and ${talosctl} logs etcd.`,
     incomplete !== undefined && 'A member is also unhealthy while most control planes are down.',
     incomplete !== undefined && STALE_SERVICES,
   ]
@@ -25,12 +26,23 @@ export function etcdAdvice({ etcd = [], unreadPlanes = [], incomplete }: Compare
 }
 
 /** What to do about an API server that is not ready or does not answer, if there is one. */
-export function apiServerAdvice({ notReady, silentApiServers = [], hasReadyApiServer }: Compared): string | undefined {
+export function apiServerAdvice({
+  notReady,
+  silentApiServers = [],
+  hasReadyApiServer,
+  addresses,
+}: Compared): string | undefined {
   const server = notReady.find(({ isApiServer }) => isApiServer)?.name;
   if (server !== undefined) {
     const lastResort = hasReadyApiServer ? '' : ', or restore etcd from a backup';
     return `Read the log of kube-apiserver on ${server}. If it cannot decrypt objects, add their encryption key to its config${lastResort}.`;
   }
   if (silentApiServers.length === 0) return undefined;
-  return `Check kube-apiserver on ${someNames(silentApiServers.map(({ name }) => name))}. Find its container with talosctl -n ADDRESS containers -k, and read its log with talosctl -n ADDRESS logs -k ID.`;
+  const names = silentApiServers.map(({ name }) => name);
+  const talosctl = talosctlFor(names, addresses);
+  return `Check kube-apiserver on ${someNames(names)}. Find its container with ${talosctl} containers -k, and read its log with ${talosctl} logs -k ID.`;
+}
+
+function talosctlFor(nodes: readonly string[], addresses: Compared['addresses']): string {
+  return `talosctl -n ${nodes.map((name) => addresses?.get(name) ?? name).join(',')}`;
 }

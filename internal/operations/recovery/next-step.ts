@@ -3,6 +3,7 @@ import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts'
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
+import { CHECK_ROUTE } from '../../rotation/remedies/nodes.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import type { Facts } from '../admission/facts.ts';
@@ -17,8 +18,7 @@ import { DOUBT } from './approval.ts';
 import { apiServerAdvice, etcdAdvice, STALE_SERVICES } from './component-advice.ts';
 import { outdatedStep } from './outdated-store.ts';
 
-const NO_ANSWER =
-  "No node answers. Check the cluster's Talos endpoints, that the control planes are running, and that this host has a route to their TCP port 50000.";
+const NO_ANSWER = `No node answers. ${CHECK_ROUTE} Then check the cluster's Talos endpoints, that the control planes are running, and that their TCP port 50000 is open.`;
 
 /**
  * The next step for a cluster's findings: the most urgent action that Ichor would allow now, or an allowed step that

@@ -61,6 +61,15 @@ describe('the findings about etcd and the API servers', () => {
     expect(judged(two, 'Nodes without an address: cp3').findings).toEqual([]);
   });
 
+  it('aim talosctl at the address of the node', () => {
+    const address = '192.0.2.12';
+
+    expect(beside({ ...plane('cp2', { etcdUnknown: 'timeout' }), address }).advice).toContain(
+      `-n ${address} logs etcd`,
+    );
+    expect(beside({ ...plane('cp2'), apiServer: SILENT, address }).advice).toContain(`-n ${address} containers`);
+  });
+
   it('lead to a restore only if no API server is ready', () => {
     const unready = (name: string) => plane(name, { apiServer: 'failing: informer-sync' });
 

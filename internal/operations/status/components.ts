@@ -1,3 +1,4 @@
+import { splitAddress } from '../../../pkg/net/index.ts';
 import { isKnown, type KnownMachine } from '../../rotation/context.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { etcdIsWhole, memberFault } from '../../rotation/gates/etcd-is-whole.ts';
@@ -23,6 +24,7 @@ export function componentsOf(observation: Observation): Components {
     unreadPlanes: observation.machines
       .filter((each) => each.role === 'controlplane' && !isKnown(each))
       .map(({ name }) => name),
+    addresses: new Map(known.map(({ name, address }) => [name, splitAddress(address, 0).host])),
     hasReadyApiServer: known.some(({ apiServer }) => apiServer?.known && apiServer.value.ready),
   };
 }

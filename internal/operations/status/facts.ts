@@ -38,6 +38,8 @@ export interface Components {
   /** The control planes or endpoints whose Talos API could not be read. */
   readonly unreadPlanes?: readonly string[];
   readonly hasReadyApiServer?: boolean;
+  /** The address of each node that could be read, by name. */
+  readonly addresses?: ReadonlyMap<string, string>;
 }
 
 /** How the nodes differ from the store. */

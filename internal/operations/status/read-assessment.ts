@@ -1,4 +1,5 @@
 import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { OnActivity } from '../../engine/activity.ts';
 import { unrepairedDrift } from '../../engine/history/unrepaired-drift.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
@@ -6,6 +7,7 @@ import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { hasRefusedSource, isRefused } from '../../rotation/queue.ts';
+import { isOutOfReach } from '../../rotation/remedies/nodes.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
@@ -89,7 +91,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
-    isUnreachable: answering.length > 0 && answering.every(({ talos }) => !talos.known && talos.why === 'unreachable'),
+    isUnreachable: answering.length > 0 && isOutOfReach({ machines: answering }),
     leftOut: leftOutOf(operations, observation.machines),
   };
   const back = approvedSinceRotation(operations);
@@ -109,10 +111,11 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     operations,
   });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
-  const next =
+  const step =
     idleStep(idle, stored, compared) ||
     (others.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared))) ||
     workloadStep;
+  const next = step && { ...step, description: withProxyAdvice(step.description, compared.incomplete) };
   const assessment = { ...ofWorkloads, findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure, judged: judged.operations };
 }

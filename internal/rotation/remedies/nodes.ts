@@ -4,7 +4,7 @@ import { type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine
 import type { Blocker } from '../decision.ts';
 import { reportsEarlierBoot } from '../gates/nodes-ready.ts';
 import { changesTrustdToken } from '../join/targets.ts';
-import type { MachineObservation } from '../observation.ts';
+import type { MachineObservation, Observation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
 import {
@@ -19,8 +19,14 @@ import {
 } from './members.ts';
 import { fix, runRepair } from './remedy.ts';
 
-const REACH_CONTROL_PLANE =
-  "Ichor can read no control plane. Power on at least one, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the talosconfig's endpoints, or with the controller spec.endpoints of the TalosCluster.";
+export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
+
+const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the talosconfig's endpoints, or with the controller spec.endpoints of the TalosCluster.`;
+
+/** Whether no node answers. The cause is then more likely on the way to the cluster than on every node. */
+export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boolean {
+  return machines.every(({ talos }) => !talos.known && talos.why === 'unreachable');
+}
 
 /**
  * The remedies for an unhealthy node or cluster. Gates report the first symptom, which may be on another node than the
@@ -71,7 +77,8 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
       ...without,
     ];
   }
-  const description = `Power on ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address, or with the controller set spec.address of its TalosMachine.`;
+  const start = isOutOfReach(context.observation) ? `No node answers. ${CHECK_ROUTE} Then power on` : 'Power on';
+  const description = `${start} ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address, or with the controller set spec.address of its TalosMachine.`;
   const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;
   return [
     { action: 'power-on', node, description },

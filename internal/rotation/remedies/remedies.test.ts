@@ -45,7 +45,7 @@ describe('the remedies for a blocked rotation', () => {
       (each) => each.description,
     );
 
-    expect(texts[0]).toMatch(/Power on .* TCP port 50000/);
+    expect(texts[0]).toMatch(/route, VPN or proxy.* power on .* TCP port 50000/);
     expect(texts.join()).not.toContain('remove');
   });
 
