@@ -47,14 +47,15 @@ export function kubeconfigText({ clusterName, server, proxy, trust, certificate,
 export async function adminTalosconfig(
   { world, certificates, network }: LabWorld,
   clusterName: string,
+  certificate: Certificate = world.bundle.talos.certificate,
+  trust: readonly Certificate[] = [certificate],
 ): Promise<string> {
-  const { certificate } = world.bundle.talos;
   const endpoints = world.planes().map((machine) => machine.address);
   const credentials = await certificates.issue(certificate.fingerprint, talosAdminProfile({ now: world.clock.now() }));
   const context = {
     endpoints,
     nodes: endpoints.slice(0, 1),
-    trust: [certificate],
+    trust,
     credentials,
     rest: proxyField(network.proxy),
   };

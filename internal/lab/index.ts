@@ -1,5 +1,6 @@
 // The public interface of the lab and its control client.
 export { askLab, readLogs } from './control-client.ts';
+export { currentTalosconfigPath } from './current-talosconfig.ts';
 export { type FaultInForce, LAB_FAULTS, type LabFault } from './faults.ts';
 export { checkLabOptions, type Lab, type LabOptions, startLab } from './lab.ts';
 export { isReleased, readLabRecord, releaseDirectory } from './lab-directory.ts';

@@ -9,6 +9,7 @@ import { checkBootable } from './bootable.ts';
 import { createCertificates } from './certificates.ts';
 import { apiPorts, chooseNetwork } from './choose-network.ts';
 import { adminKubeconfig, adminTalosconfig } from './credentials.ts';
+import { talosconfigRenewal } from './current-talosconfig.ts';
 import { forward } from './endpoint.ts';
 import { createFaults, type FaultInForce, machineNamed } from './faults.ts';
 import { createIssuer } from './issuer.ts';
@@ -41,6 +42,8 @@ export interface LabOptions {
   readonly network?: string;
   /** The lab's source of time. Defaults to the system clock. */
   readonly clock?: Clock;
+  /** Whether to keep a second talosconfig, which follows the CAs of the nodes. */
+  readonly renewsTalosconfig?: boolean;
 }
 
 /** A lab that runs in this process. */
@@ -81,7 +84,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     // Keep these files out of Git, because a lab that copies a real cluster writes credentials that work there too.
     const keyFiles = ['secrets.yaml', 'talosconfig', 'kubeconfig'];
     await keepOutOfGit(directory, {
-      ignore: [...keyFiles.map((name) => `${name}*`), 'lab/*.yaml'],
+      ignore: [...keyFiles.map((name) => `${name}*`), 'lab/*.yaml', 'lab/talosconfig*'],
       plain: options.blueprint ? keyFiles : [],
       isMovable: options.blueprint !== undefined,
     });
@@ -137,6 +140,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
   const network = await chooseNetwork(reserved, world);
   const servers = new Map<SimMachine, readonly Served[]>();
   let isClosed = false;
+  let renewTalosconfig: (() => Promise<void>) | undefined;
   const lab: LabWorld = {
     world,
     certificates,
@@ -144,7 +148,9 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     endpoint: { address: addresses.endpoint, port: KUBERNETES_PORT },
     log: (machine, line) => logs.add(machine, line),
     changed: once(() => {
-      if (!isClosed) follow(lab, servers);
+      if (isClosed) return;
+      follow(lab, servers);
+      void renewTalosconfig?.();
     }),
   };
   clock.onEvent = lab.changed;
@@ -155,6 +161,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     clock.onEvent = undefined;
     // Set this first, so that an update of the servers that is already scheduled does not reopen their ports.
     isClosed = true;
+    await renewTalosconfig?.();
     await Promise.all([...servers.values()].flat().map((served) => served.close()));
     servers.clear();
     // Close the endpoint last, because it reserves the addresses against other labs.
@@ -171,6 +178,8 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     await makeFolder(labFolder(directory));
     for (const { name, config } of blueprint.placements)
       await writePrivate(join(labFolder(directory), `${name}.yaml`), config);
+    if (options.renewsTalosconfig) renewTalosconfig = talosconfigRenewal(lab, directory, clusterName);
+    await renewTalosconfig?.();
   } catch (error) {
     await close();
     throw error;

@@ -41,7 +41,7 @@ export async function openLab(options: OpenLabOptions): Promise<OpenLab> {
     await control?.close();
   };
   try {
-    lab = await startLab(options);
+    lab = await startLab({ ...options, renewsTalosconfig: options.controller !== undefined });
     if (options.controller !== undefined) {
       // Load it on demand, so that other labs and commands do not pay for the validators.
       const { startLabController } = await import('./management/controller.ts');

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -11,7 +11,7 @@ import { untilListening } from '../../internal/lab/listening.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createKubeClient, fromKubeconfig, whoAmI } from '../../pkg/kube/index.ts';
 import { createTalosMachine, proxyOfContext, readTalosconfigFile, selectContext } from '../../pkg/talos/index.ts';
-import { aCliEnvironment, aFolder } from '../builders/cli.ts';
+import { aCliEnvironment, aFolder, runInProcess } from '../builders/cli.ts';
 import { bundleIn } from '../e2e/end-state.ts';
 import { buildIchor } from '../e2e/ichor-process.ts';
 import { describeReal } from '../support/real.ts';
@@ -100,6 +100,17 @@ it('the lane reads the cluster and tries every secret through the proxy', async 
 
   const found = expect.stringMatching(/^the old one works at /);
   expect(await prove(bundle)).toEqual(TARGETS.map((target) => ({ target, holds: false, found })));
+});
+
+it("the talosconfig of the lab's shell follows a rotation by the controller", async () => {
+  const management = `--kubeconfig ${path('lab/management.kubeconfig')}`;
+  await ichor(`cluster rotate prod --only talos --yes --follow ${management}`);
+
+  await writeFile(path('shell'), '#!/bin/sh\ncp "$TALOSCONFIG" ../issued/talosconfig\n', { mode: 0o700 });
+  await runInProcess(['lab', 'shell', path('lab')], { env: { SHELL: path('shell'), PATH: process.env.PATH } });
+
+  await expectWorkingCredentials('issued');
+  expect(await ichor(`cluster status prod ${management}`)).toMatch(/controller last reported:\nCONDITION/);
 });
 
 it('a new node is served behind the proxy too', async () => {

@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { makeFolder } from '../../../../pkg/files/index.ts';
-import { askLab, type LabStatus } from '../../../lab/index.ts';
+import { askLab, currentTalosconfigPath, type LabStatus } from '../../../lab/index.ts';
 import type { Invocation } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
 import { labDirectory } from './lab-of.ts';
@@ -16,6 +17,7 @@ export async function shell(invocation: Invocation): Promise<ExitName> {
   const { controller } = await askLab<LabStatus>(directory, { do: 'status' });
   const program = environment.env.SHELL ?? '/bin/sh';
   const programs = await ownProgram(directory, environment.program);
+  const current = currentTalosconfigPath(directory);
   output.say(`Opened a shell for the lab in ${directory}. Type exit to leave.`);
   const child = spawn(program, [], {
     cwd: directory,
@@ -23,7 +25,7 @@ export async function shell(invocation: Invocation): Promise<ExitName> {
     env: {
       ...environment.env,
       PATH: [programs, environment.env.PATH].filter((each) => each !== undefined).join(delimiter),
-      TALOSCONFIG: join(directory, 'talosconfig'),
+      TALOSCONFIG: existsSync(current) ? current : join(directory, 'talosconfig'),
       KUBECONFIG: controller?.kubeconfig ?? join(directory, 'kubeconfig'),
     },
   });
