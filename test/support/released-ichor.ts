@@ -20,6 +20,7 @@ export const RELEASES = [
   '9e5bbeb2',
   'e8d73b15',
   '0415cc5f',
+  '9b27621d',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

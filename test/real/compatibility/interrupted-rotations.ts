@@ -54,13 +54,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   '9e5bbeb2': ['all'],
   e8d73b15: ['all'],
   '0415cc5f': ['all'],
+  '9b27621d': ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '0415cc5f all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '9b27621d all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

@@ -21,12 +21,12 @@ export function releaseForSuite(commit: string, edit?: SourceEdit) {
 }
 
 /** Starts a lab on which both the current `ichor` and an older release can run. */
-export async function aLab() {
+export async function aLab(...options: string[]) {
   const home = await folderOf({});
   const directory = join(home.path, 'lab');
   const env = { HOME: home.path, KUBECONFIG: undefined, TALOSCONFIG: undefined };
   const size = ['--control-planes', '1', '--workers', '1', '--boot-seconds', '0.5'];
-  await output(process.execPath, [CURRENT, 'lab', 'up', directory, ...size], { env });
+  await output(process.execPath, [CURRENT, 'lab', 'up', directory, ...size, ...options], { env });
   return {
     directory,
     async ask(program: string, line: string) {

@@ -12,6 +12,7 @@ import { spareCopy } from './spare-copy.ts';
 import { stalledDrain } from './stalled-drain.ts';
 import { storedDocuments } from './stored-documents.ts';
 import { storedFields, storedLeak, storedOutcomes } from './stored-fields.ts';
+import { storedProxy } from './stored-proxy.ts';
 
 /**
  * Defines the compatibility tests of a tier. The latest release has every feature of the earlier ones, so the `real`
@@ -45,6 +46,7 @@ function comparisons(commit: Release, { tree, released }: ReturnType<typeof rele
   if (commit === '9e5bbeb2') sharedDirectory(released);
   if (isSince('e8d73b15')) spareCopy(released);
   if (isSince('0415cc5f')) ownersFiles(released);
+  if (isSince('9b27621d')) storedProxy(released);
   finishedDirectory(released);
   sameInterface(tree);
 }

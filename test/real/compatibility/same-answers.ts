@@ -49,6 +49,7 @@ const COMMANDS_SINCE = {
     'cluster status',
   ],
   '0415cc5f': [],
+  '9b27621d': ['operation list lab'],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

@@ -19,6 +19,7 @@ const STALLING: Readonly<Record<string, { readonly edit?: SourceEdit; readonly o
   '9e5bbeb2': { edit: SHORT_DEADLINE, options: [] },
   e8d73b15: { options: ['--drain-timeout', '5s'] },
   '0415cc5f': { options: ['--drain-timeout', '5s'] },
+  '9b27621d': { options: ['--drain-timeout', '5s'] },
 };
 
 /** Lets a PodDisruptionBudget stall a drain of the release, if it stores a stall. */
