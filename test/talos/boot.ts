@@ -8,6 +8,7 @@ import { machineNames } from './layout.ts';
 import { openMachine, type RigMachine } from './machine.ts';
 import { createMachine } from './machine-files.ts';
 import type { ClusterRecord } from './record.ts';
+import { withVmConsole } from './vm/console.ts';
 import { waitFor } from './wait.ts';
 
 /** When each startup milestone was reached, in milliseconds since the first machine was powered on. */
@@ -31,7 +32,7 @@ export async function bootCluster(
     await openMachine(record, name, index + 1, cgroups).powerOn();
   }
   // The remaining steps only call the machines and create nothing on the host, so an abort need not wait for them.
-  await unlessAborted(bootstrapped(record, reached), signal);
+  await unlessAborted(withVmConsole(record, bootstrapped(record, reached)), signal);
   return milestones;
 }
 
@@ -92,8 +93,8 @@ export async function shutDownCluster(record: ClusterRecord, machines: readonly 
 /** Powers on the machines that are off, and waits until the cluster is healthy. */
 export async function startCluster(record: ClusterRecord, machines: readonly RigMachine[]): Promise<void> {
   for (const machine of machines) if (!machine.isOn()) await machine.powerOn();
-  await apiLive(record);
-  await clusterHealthy(record);
+  await withVmConsole(record, apiLive(record));
+  await withVmConsole(record, clusterHealthy(record));
 }
 
 async function hasAllMembers(record: ClusterRecord): Promise<boolean> {

@@ -17,6 +17,7 @@ import { type ClusterRecord, type Contract, RUN, readRecord, recordedClusters, w
 import type { TalosVersion } from './release.ts';
 import { startServices } from './services.ts';
 import { describeOwner, lockCluster, lockHost, removeCluster, removeLeftovers } from './teardown.ts';
+import { withVmConsole } from './vm/console.ts';
 import { ensureVmParts, type VmParts } from './vm/image.ts';
 
 /** Options for creating a real Talos test cluster. */
@@ -152,13 +153,13 @@ function openRecord(record: ClusterRecord, cgroups: CgroupVersion, milestones: M
     },
     talosctl: (args, options) => runTalosctl(record, args, options),
     kubectl: (args, options) => runKubectl(record, args, options),
-    healthy: (timeoutMs) => clusterHealthy(record, timeoutMs),
+    healthy: (timeoutMs) => withVmConsole(record, clusterHealthy(record, timeoutMs)),
     memory: () => machines.reduce((sum, machine) => sum + machine.memory(), 0),
     shutDown: () => shutDownCluster(record, machines),
     start: () => startCluster(record, machines),
     async mend() {
       for (const machine of machines) await machine.mend();
-      await clusterHealthy(record);
+      await cluster.healthy();
     },
     async [Symbol.asyncDispose]() {
       using _lock = lockCluster(name, `taking down the cluster ${name}`);

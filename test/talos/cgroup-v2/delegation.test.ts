@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ROOT } from '../../architecture/sources.ts';
@@ -7,6 +7,7 @@ import { describeReal } from '../../support/real.ts';
 import { output } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
 import { placeProgram } from '../build/files.ts';
+import { withConsole } from '../vm/console.ts';
 import { packInitramfs } from '../vm/image.ts';
 import { qemuIn } from '../vm/machine.ts';
 import { ensureVmPackages, KERNEL } from '../vm/packages.ts';
@@ -25,8 +26,9 @@ async function runGuest(): Promise<string> {
   for (const path of 'proc sys dev run system tmp var opt'.split(' ')) await mkdir(join(tree, 'rootfs', path));
   await packInitramfs(initramfs, tree, packages, ['overlay', '9p', '9pnet_virtio']);
 
+  const log = join(folder.path, 'console.log');
   const [qemu, ...args] = [
-    ...qemuIn(packages),
+    ...qemuIn(packages, `file:${log}`),
     ...['-m', '1024', '-no-reboot', '-kernel', join(packages, `boot/vmlinuz-${KERNEL}`), '-initrd', initramfs],
     ...['-append', 'console=ttyS0 quiet panic=-1 mitigations=off no_timer_check'],
     ...Object.entries(SHARES).flatMap(([tag, path]) => [
@@ -34,7 +36,8 @@ async function runGuest(): Promise<string> {
       `local,path=${path},mount_tag=${tag},security_model=none,readonly=on,multidevs=remap`,
     ]),
   ];
-  return await output(qemu, args, { timeoutMs: 1_200_000 });
+  await withConsole(log, output(qemu, args, { timeoutMs: 1_200_000 }));
+  return await readFile(log, 'utf8');
 }
 
 describeReal('a test node on a host with cgroup v2', { tools: ['rig-pivot'], root: true, linux: true }, () => {

@@ -10,6 +10,8 @@ import { cgroupOf, machineDirectory } from '../layout.ts';
 import type { RigMachine } from '../machine.ts';
 import type { ClusterRecord } from '../record.ts';
 import { waitFor } from '../wait.ts';
+import { acceleratorArgs } from './accelerators.ts';
+import { withConsole } from './console.ts';
 import { createDisk } from './disk.ts';
 import type { VmParts } from './image.ts';
 import { packaged } from './packages.ts';
@@ -31,6 +33,10 @@ export function asVm(machine: RigMachine, record: ClusterRecord, parts: VmParts,
     if (isNew) await createDisk(disk, parts, commandLine);
     const command = qemu(parts, { disk, commandLine, tap: await attachTap(network, machine.number) });
     launch({ group: cgroupOf(record.name, machine.name), cgroups, command, log });
+    await withConsole(log, started(isNew));
+  }
+
+  async function started(isNew: boolean): Promise<void> {
     await waitFor(`power on ${machine.name}`, 60_000, () => machine.isOn(), 20);
     if (isNew) await applyFirstConfig(machine.address, join(record.directory, `${machine.role}.yaml`));
   }
@@ -70,15 +76,13 @@ function kernelCommandLine(network: ClusterNetwork, { name, address }: RigMachin
   ].join(' ');
 }
 
-/**
- * The start of a QEMU command line. QEMU uses KVM if it can, and otherwise emulates. A Westmere CPU is the cheapest one
- * to emulate that has AES.
- */
-export function qemuIn(packages: string): string[] {
+/** The start of a QEMU command line. A Westmere CPU is the cheapest one to emulate that has AES. */
+export function qemuIn(packages: string, serial = 'stdio'): string[] {
   return [
     ...packaged(packages, 'usr/bin/qemu-system-x86_64'),
     ...['qemu', 'seabios'].flatMap((firmware) => ['-L', join(packages, 'usr/share', firmware)]),
-    ...'-nodefaults -display none -serial stdio -accel kvm -accel tcg,thread=multi -cpu Westmere'.split(' '),
+    ...['-nodefaults', '-display', 'none', '-serial', serial, '-cpu', 'Westmere'],
+    ...acceleratorArgs(readFileSync('/proc/cpuinfo', 'utf8')),
   ];
 }
 
