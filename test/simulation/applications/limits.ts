@@ -1,6 +1,8 @@
 import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import { CORPUS } from './corpus/stored.ts';
 import { DRAIN_PINS } from './drain-limits.ts';
 import { type Pin, pin, timesOf, told } from './pin.ts';
+import { ROOM_PINS } from './room-limits.ts';
 import type { Finding } from './run.ts';
 import { plainScenarioOf } from './scenario.ts';
 import { SCRIPT_PINS } from './script-limits.ts';
@@ -23,6 +25,18 @@ function isBesidePollerThatWorks(failure: Finding): boolean {
   return ['token', 'ca'].some((file) => new Set(pollers.map((each) => each[file] === 'never')).size > 1);
 }
 
+/** Whether a container has a steady poller that a new service-account key does not cut off. */
+const keepsPolling = (clients: readonly ClientSpec[]): boolean =>
+  clients.some(({ calls, every, token }) => calls === 'poll' && every <= 60 && token === 'quickly');
+
+const STOPPED_POLLING = / is Unknown: .* since the service-account key was replaced, and it has stopped polling/;
+
+/** How many clients of this kind in a container have lost the API, and have not regained it. */
+function lostCount(failure: Finding, calls: ClientSpec['calls'], container: number): number {
+  const client = ` ${failure.apps[0].name}-\\S+ the ${calls} of container ${container}`;
+  return timesOf(failure, `${client} loses`).length - timesOf(failure, `${client} regains`).length;
+}
+
 const PINS: Readonly<Record<string, Pin>> = {
   'a rare caller caches its token under the user agent of one that rereads': {
     scenario: aScenario('1+0', KEY, {
@@ -40,6 +54,35 @@ const PINS: Readonly<Record<string, Pin>> = {
     scenario: aScenario('1+0', CA, { containers: [[POLL, { ...POLL, every: 30, ca: 'never' }]] }),
     rules: ['W3 a lost API raises an alarm'],
     when: (failure) => isBesidePollerThatWorks(failure) && failure.message.includes(' is Unknown'),
+  },
+  'a rare caller caches its CA under the user agent of one that rereads': {
+    scenario: CORPUS.get('mixed-55'),
+    rules: ['W2 working means connected'],
+    when: (failure) =>
+      /\(poll 2400 s; .* its CA never\).* called the API since the Kubernetes CA/.test(failure.message) &&
+      containerOf(failure).some(({ calls, ca }) => calls !== 'start' && ca !== 'never'),
+  },
+  'one of two pollers under one user agent is cut off until it rereads its token': {
+    scenario: CORPUS.get('mixed-34'),
+    rules: ['W3 a lost API raises an alarm'],
+    when: (failure) =>
+      /\(poll \d+ s; rereads its token slowly/.test(failure.message) &&
+      STOPPED_POLLING.test(failure.message) &&
+      keepsPolling(containerOf(failure)),
+  },
+  'a watcher recovers, and only one of two pollers under one user agent stays cut off': {
+    scenario: CORPUS.get('mixed-32'),
+    rules: ['W3 an alarm stays'],
+    when(failure) {
+      const [{ name, containers }] = failure.apps;
+      const isHidden = (clients: readonly ClientSpec[], at: number): boolean =>
+        lostCount(failure, 'watch', at) === 0 && (lostCount(failure, 'poll', at) === 0 || keepsPolling(clients));
+      return (
+        STOPPED_POLLING.test(failure.message) &&
+        told(failure, `/${name}: .*CutOff, failing: it watched the API`) &&
+        containers.every(isHidden)
+      );
+    },
   },
   'the log loses the habit of a poller beside a watcher that works': {
     scenario: aScenario(
@@ -213,5 +256,5 @@ const PINS: Readonly<Record<string, Pin>> = {
 
 /** The failures of safety rules that the search still finds. `docs/development/known-limits.md` describes each. */
 export const LIMITS = Object.fromEntries(
-  Object.entries({ ...PINS, ...SCRIPT_PINS, ...DRAIN_PINS }).map(([name, limit]) => [name, pin(limit)]),
+  Object.entries({ ...PINS, ...SCRIPT_PINS, ...DRAIN_PINS, ...ROOM_PINS }).map(([name, limit]) => [name, pin(limit)]),
 );

@@ -22,3 +22,9 @@ export function timesOf({ story }: Finding, pattern: string): number[] {
   const lines = story.filter((line) => RegExp(pattern).test(line));
   return lines.map((line) => Date.parse(`1970-01-01T${line.slice(0, 8)}Z`) / 1_000);
 }
+
+/** The same failure once for each of Ichor's cordons, with the story from that cordon to the next. */
+export function drainsOf(failure: Finding): Finding[] {
+  const starts = failure.story.flatMap((line, index) => (line.includes(': cordoning it ') ? index : []));
+  return starts.map((start, at) => ({ ...failure, story: failure.story.slice(start, starts[at + 1]) }));
+}

@@ -1,8 +1,40 @@
 import { reboots } from './builders.ts';
-import { type Pin, told } from './pin.ts';
-import { scenarioOf } from './scenario.ts';
+import { explainedBy, LONG_OUTAGE, type Outage } from './long-outage.ts';
+import { LULL_POLL_MS } from './lull.ts';
+import { drainsOf, type Pin, timesOf, told } from './pin.ts';
+import type { Finding } from './run.ts';
+import { type Scenario, scenarioOf } from './scenario.ts';
 
 const ENDS = 'W8 Ichor ends without help if the script does';
+
+/** How long a single node waits for its workloads between two reboots. */
+const WAIT_SECONDS = 300;
+
+/** Whether an application, or one that it needs, takes longer than that to start. */
+function startsSlowly(scenario: Scenario, name: string): boolean {
+  const { startSeconds, needs } = scenario.apps.find((app) => app.name === name);
+  return startSeconds > WAIT_SECONDS || (needs !== undefined && startsSlowly(scenario, needs));
+}
+
+/** The time from a single node's first reboot to its last, if it waited five minutes for a slow start each time. */
+function joinedFor(outage: Outage): number {
+  const { scenario, apps, story, beganAt } = outage;
+  if (scenario.controlPlanes + scenario.workers > 1 || !story[0].includes('stops: reboot')) return 0;
+  const [ends, starts] = [timesOf(outage, ' has rebooted '), timesOf(outage, ': rebooting so ')];
+  const overtimes = starts.map((at, index) => at - ends[index] - WAIT_SECONDS);
+  const isOnTime = overtimes.every((seconds) => seconds >= 0 && seconds <= LULL_POLL_MS / 1_000 + 15);
+  return isOnTime && startsSlowly(scenario, apps[0].name) ? (starts.at(-1) ?? beganAt) - beganAt : 0;
+}
+
+/** Whether Ichor stopped a drain for a pod that it had evicted, and that then ended its stop of over an hour. */
+const stallsForLongStop = (drain: Finding): boolean =>
+  drain.scenario.apps.some(
+    ({ name, stop }) =>
+      stop > 3_600 &&
+      told(drain, ` ${name}-\\S+ on \\S+ stops: eviction`) &&
+      told(drain, `stopping its drain: .*/${name}-\\S+ is still terminating`) &&
+      told(drain, ` ${name}-\\S+ has stopped`),
+  );
 
 /** The known limits of slow pods and cordons, including those in which Ichor is worse than the script. */
 export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
@@ -18,6 +50,35 @@ export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
     scenario: reboots('1+1', [{ placement: 'pinned', stop: 4_500, graceSeconds: 7_200 }], { onBlock: 'rerun' }),
     rules: [ENDS],
     when: ({ apps, message }) => /twice.*has not come back/.test(message) && apps.some(({ stop }) => stop > 3_600),
+  },
+  'a pod needs over an hour to stop, and the owner resumes without allowing more time': {
+    // The owner prefers repairing an `OnDelete` workload to skipping it. With the webhook, the script does not end.
+    scenario: reboots('1+1', [
+      {
+        kind: 'StatefulSet',
+        placement: 'pinned',
+        strategy: 'OnDelete',
+        webhook: { code: 403 },
+        stop: 4_500,
+        graceSeconds: 7_200,
+      },
+    ]),
+    rules: ['W4 the remedies lead to the end'],
+    when(failure) {
+      // With two attempts for each resume, four stalls show that resuming works.
+      const stalls = drainsOf(failure).slice(-4).filter(stallsForLongStop);
+      const lastBlock = failure.story.findLast((line) => line.includes(': blocked: '));
+      return (
+        stalls.length === 4 &&
+        /stopped its drain.* is still terminating/.test(lastBlock) &&
+        !stalls.some((drain) => told(drain, '[$] ichor operation resume .*--(drain|skip-workload)'))
+      );
+    },
+  },
+  "a single node's workload needs over five minutes to start": {
+    scenario: reboots('1+0', [{ startSeconds: 360 }], { bootSeconds: 20 }),
+    rules: [LONG_OUTAGE],
+    when: explainedBy(joinedFor),
   },
   'a crash loop looks ready in the pod that a reboot gave it': {
     scenario: scenarioOf(5_194),

@@ -1,0 +1,111 @@
+// Each case takes a pin's real failure, removes one part of its cause, and expects that no pin excuses what is left.
+import { beforeAll, describe, expect, it } from 'vitest';
+import { limitOf } from '../tally.ts';
+import { POLL } from './builders.ts';
+import { LIMITS } from './limits.ts';
+import { type Finding, run } from './run.ts';
+import type { AppSpec } from './world/model.ts';
+
+type Change = (failure: Finding) => Finding;
+
+const rewritten =
+  (pattern: string | RegExp, text: string): Change =>
+  (failure) => ({
+    ...failure,
+    message: failure.message.replace(pattern, text),
+    story: failure.story.map((line) => line.replace(pattern, text)),
+  });
+
+const without =
+  (pattern: RegExp): Change =>
+  (failure) => ({ ...failure, story: failure.story.filter((line) => !pattern.test(line)) });
+
+const withApps =
+  (more: Partial<AppSpec>): Change =>
+  (failure) => {
+    const changed = (apps: readonly AppSpec[]) => apps.map((app) => ({ ...app, ...more }));
+    return {
+      ...failure,
+      apps: changed(failure.apps),
+      scenario: { ...failure.scenario, apps: changed(failure.scenario.apps) },
+    };
+  };
+
+const OTHER_CAUSES: Record<string, Record<string, Change>> = {
+  "a single node's workload needs over five minutes to start": {
+    'the workload starts in time': withApps({ startSeconds: 240 }),
+    'the cluster has a worker': (failure) => ({ ...failure, scenario: { ...failure.scenario, workers: 1 } }),
+    'no second reboot falls in the outage': without(/Dropping: .*rebooting so/),
+    'Ichor waited for much longer': rewritten(/^\S+(?= .*Accepting: .* has rebooted)/, '12:00:00'),
+    'Ichor did not wait': rewritten(/^\S+(?= .*Accepting: .* has rebooted)/, '12:25:00'),
+    "the last start is much slower than the script's": rewritten(/not \d+ s/, 'not 100 s'),
+  },
+  'a pod needs over an hour to stop, and the owner resumes without allowing more time': {
+    'the pod needs less time': withApps({ stop: 900 }),
+    'the pod never stops': without(/has stopped$/),
+    'the owner has allowed more time': rewritten('operation resume', 'operation resume --drain-timeout 15m'),
+    'the last block is another': rewritten(/: blocked: .*/, ': blocked: etcd has no leader'),
+  },
+  'a moved pod preempts a workload, and no reboot waits for that': {
+    'Ichor evicted the workload': rewritten('stops: preemption', 'stops: eviction'),
+    'no drained pod has a higher priority': withApps({ priority: 0 }),
+    'the rotation was blocked meanwhile': rewritten('Issuing: act:', 'Issuing: blocked:'),
+    'the preemption belongs to an earlier outage': (failure) => ({
+      ...failure,
+      story: [
+        ...failure.story,
+        '15:00:00 birch-r0-p8 on w1 stops: eviction',
+        '15:20:00 birch-r0-p9 on w1 is ready (1/1)',
+      ],
+      message: 'birch was down for 1200 s, not 562 s',
+    }),
+  },
+  'the pods without room differ in priority': {
+    'their priorities are equal': withApps({ priority: 0 }),
+    'the pod had room': without(/no other node can run/),
+    'no later eviction kept the drain busy': without(/cedar-\d on cp1 stops/),
+    'Ichor had seen before that it has no room': rewritten(
+      'storing new CAs for etcd',
+      'cp1: no other node can run apps/Deployment/alder',
+    ),
+  },
+  'another moved pod takes the room that Ichor predicted for a pod': {
+    'Ichor predicted no room': rewritten('the plan:', 'the plan: Other nodes may have no room for pods of apps/birch.'),
+    'no other pod took the room': without(/ alder-/),
+    'the pod had room': without(/no other node can run/),
+  },
+  'slow starts stall two drains that have evicted a replica without room': {
+    'the pods start in time': withApps({ startSeconds: 240 }),
+    'the replica has moved': rewritten(/(alder-\S+) on cp1 is ready/, '$1 on w1 is ready'),
+    'only one drain evicted the replica': without(/alder-r0-p1 on cp1 stops/),
+  },
+  'a rare caller caches its CA under the user agent of one that rereads': {
+    'the caller is steady': rewritten('poll 2400 s', 'poll 15 s'),
+    'the other client has its own container': withApps({
+      containers: [[{ ...POLL, every: 2_400, ca: 'never' }], [POLL]],
+    }),
+  },
+  'one of two pollers under one user agent is cut off until it rereads its token': {
+    'the other poller has its own container': withApps({ containers: [[{ ...POLL, token: 'slowly' }], [POLL]] }),
+    'Ichor calls the workload working': rewritten('is Unknown', 'is Working'),
+  },
+  'a watcher recovers, and only one of two pollers under one user agent stays cut off': {
+    'the watcher is still cut off': without(/the watch .* regains/),
+    'the other poller has its own container': withApps({ containers: [[{ ...POLL, token: 'never' }], [POLL]] }),
+    'a poller raised the alarm': rewritten('it watched the API', 'it called the API steadily'),
+  },
+};
+
+describe.each(Object.entries(OTHER_CAUSES))('the pin "%s"', (name, changes) => {
+  let failure: Finding;
+
+  beforeAll(async () => {
+    const { scenario, rules } = LIMITS[name];
+    failure = (await run(scenario)).failures.find(({ rule }) => rules.includes(rule));
+  });
+
+  it.each(Object.entries(changes))('does not excuse its failure if %s', (_, change) => {
+    expect(limitOf(LIMITS, failure)).toBe(name);
+    expect(limitOf(LIMITS, change(failure))).toBeUndefined();
+  });
+});
