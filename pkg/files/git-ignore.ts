@@ -10,6 +10,8 @@ const HEADER = '# Added by Ichor: these files may hold private keys.';
 const LOCAL_HEADER = '# Created by Ichor, so that these rules move with the directory.';
 /** Follows {@link LOCAL_HEADER} in a file that ignores itself. */
 const SELF_RULE = ' To commit them, delete the next line.\n/.gitignore';
+/** The header of a file that Ichor has let git see. */
+const SHORT_HEADER: RegExp = RegExp(`${LOCAL_HEADER} *$`, 'm');
 
 interface RuleFile {
   readonly path: string;
@@ -105,16 +107,13 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
 export async function settleOwnIgnoreFile(directory: string): Promise<void> {
   const { shared, local } = await ruleFiles(directory);
   if (local.state !== 'ours') return;
-  const newline = /\r?\n/.exec(local.text.slice(local.text.indexOf(LOCAL_HEADER)))?.[0] ?? '\n';
-  const selfRule = SELF_RULE.replace('\n', newline);
-  const edit = async (from: string, to: string): Promise<void> => {
-    if (local.text.includes(from) && (await isUntracked(directory, '.gitignore')))
-      await rewrite(local, local.text.replace(from, to));
+  const edit = async (next: string): Promise<void> => {
+    if (next !== local.text && (await isUntracked(directory, '.gitignore'))) await rewrite(local, next);
   };
   // In this order, the file stays hidden if `.git` is read-only.
-  if (shared?.prefix !== '') await edit(LOCAL_HEADER + newline, LOCAL_HEADER + selfRule + newline);
+  if (shared?.prefix !== '') await edit(local.text.replace(SHORT_HEADER, LOCAL_HEADER + SELF_RULE));
   if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, await keyPatterns(local))]);
-  if (shared?.prefix === '') await edit(selfRule, '');
+  if (shared?.prefix === '') await edit(local.text.replace(RegExp(SELF_RULE.replace('\n', '\\s+')), ''));
 }
 
 /** Whether Ichor has ever added a rule to one of the two files that serve `directory`. */

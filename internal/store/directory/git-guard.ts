@@ -188,7 +188,7 @@ async function exposedBundleNotes(directory: string, { bundleName }: Bundle): Pr
   const visible = await visibleToGit(directory, [bundleName]);
   if (visible.length === 0 || (await trackedByGit(directory, visible)).length > 0) return [];
   return [
-    `git does not ignore the private keys in ${join(directory, bundleName)}. Add it and your talosconfig to .gitignore`,
+    `git does not ignore the private keys in ${join(directory, bundleName)}. Add it, your talosconfig and your kubeconfig to .git/info/exclude`,
   ];
 }
 

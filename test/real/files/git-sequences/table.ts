@@ -22,7 +22,7 @@ export const STEPS = {
     KUBECONFIG=.kube/config TALOSCONFIG=.talos/config ichor cluster credentials --dir "$DIR" --merge
     ls .kube/config.backup-* .talos/config.backup-*`,
   encrypt: 'sops encrypt -i --age "$TO" "$DIR/secrets.yaml"',
-  'save with CRLF': `sed -i 's/$/\\r/' "$DIR/.gitignore"`,
+  'save with spaces and CRLF': `sed -i 's/$/ \\r/' "$DIR/.gitignore"`,
   'add a rule': 'echo worker.yaml >>"$DIR/.gitignore"',
   'commit the rules': `git add -f "$DIR/.gitignore"; ${COMMIT}`,
 
@@ -74,7 +74,7 @@ export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
   [['imported by 0.11.0', 'open', 'init'], ANY],
   [['imported by 0.11.0', 'init inside', 'open'], ANY],
   [['imported by 0.12.0', 'open', 'init'], ANY],
-  [['imported by 0.12.0', 'save with CRLF', 'init', 'open'], ANY],
+  [['imported by 0.12.0', 'save with spaces and CRLF', 'init', 'open'], ANY],
   [['imported by 0.12.0', 'init inside', 'commit', 'open'], ANY],
   // Git can remove a committed .gitignore, and the rules in .git/info/exclude do not follow a rename.
   [['imported by 0.12.0', 'init', 'commit', 'open'], IN_PLACE],
