@@ -1,5 +1,5 @@
 export { type Address, isAddress, joinAddress, splitAddress } from './address.ts';
 export { type Destination, dial, firstHop, tunnel } from './dial.ts';
 export { ProxyError, type ProxySetting, parseProxy, proxyFromEnvironment, proxyNote, withoutLogin } from './proxy.ts';
-export { withProxyAdvice } from './proxy-advice.ts';
+export { isProxyFault, withProxyAdvice } from './proxy-advice.ts';
 export { secured } from './secured.ts';

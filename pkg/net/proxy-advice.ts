@@ -1,15 +1,25 @@
-/** The replies with which a working proxy says that the destination does not answer. */
-const BEYOND_PROXY = /did not connect to .*(HTTP 50[234]|ConnectionRefused|Unreachable|TTLExpired)/;
+// Observations keep only the text of an error, so this file reads what `proxyNote` has written there.
+const NOTE = / \(using (the (?:invalid )?proxy .*?)\)(?=;|$)/;
 
-/**
- * Adds the proxy that an error names to the advice for it. The proxy comes first, unless it blames the destination.
- * Observations keep only the text of an error, so this reads what `proxyNote` has written.
- */
+/** A timeout, a closed connection or a 5xx is not among these, because a node that is down can cause those too. */
+const AT_PROXY: readonly RegExp[] = [
+  /invalid proxy URL/,
+  /: (connection refused|no such host|no route to host|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E[A-Z]+UNREACH) \(/,
+  /did not connect to [^(]*(HTTP 4\d\d|NotAllowed|authentication|certificate)/i,
+];
+
+/** Whether an error shows that a proxy is down, refuses the connection or has an invalid URL. */
+export function isProxyFault(error: string = ''): boolean {
+  return NOTE.test(error) && AT_PROXY.some((pattern) => pattern.test(error));
+}
+
+/** Adds the proxy that an error names to the advice for it. The proxy comes first if it is at fault. */
 export function withProxyAdvice(advice: string, error: string = ''): string {
-  const [note = '', proxy] = / \(using (the (?:invalid )?proxy .*?)\)(?=;|$)/.exec(error) ?? [];
+  const [note = '', proxy] = NOTE.exec(error) ?? [];
   if (proxy === undefined) return advice;
   // The advice may quote the error.
   const rest = advice.replace(note, '');
-  if (BEYOND_PROXY.test(error)) return `${rest} Ichor connects through ${proxy}.`;
-  return `Ichor cannot connect through ${proxy}. First check the proxy: its URL and login, that it is running, and that it allows the port. ${rest}`;
+  if (!isProxyFault(error)) return `${rest}${rest.endsWith('.') ? ' ' : '\n'}Ichor connects through ${proxy}.`;
+  if (proxy.startsWith('the invalid')) return `Correct ${proxy}. ${rest}`;
+  return `Check that the proxy is running, accepts your login and allows the port: Ichor cannot connect through ${proxy}. ${rest}`;
 }

@@ -28,13 +28,13 @@ describeReal('the advice for a failure at a proxy', { loopback: true }, () => {
     folder[Symbol.dispose]();
   });
 
-  /** The address of a proxy that answers with `status`, except for the port that it allows. */
-  async function aProxy(status: number, allowed?: number): Promise<string> {
+  /** The address of a proxy that answers with `status` or hangs up, except for the port that it allows. */
+  async function aProxy(status?: number, allowed?: number): Promise<string> {
     const server = createServer((client) => {
       client
         .on('error', () => undefined)
         .once('data', (request) => {
-          if (!request.includes(`:${allowed} `)) return void client.end(`HTTP/1.1 ${status} No\r\n\r\n`);
+          if (!request.includes(`:${allowed} `)) return void client.end(status && `HTTP/1.1 ${status} No\r\n\r\n`);
           client.write('HTTP/1.1 200 OK\r\n\r\n');
           client.pipe(connect(allowed, lab.world.find('cp1').address).on('error', () => client.destroy())).pipe(client);
         });
@@ -57,7 +57,7 @@ describeReal('the advice for a failure at a proxy', { loopback: true }, () => {
 
   it('names a proxy that is down, and the file that sets it', async () => {
     expect(await adviceThrough('socks5://alice:hunter2@127.0.0.1:1')).toEqual(
-      both(`cannot connect through the proxy socks5://127.0.0.1:1 from ${path}. First check`),
+      both(`cannot connect through the proxy socks5://127.0.0.1:1 from ${path}.`),
     );
   });
 
@@ -73,14 +73,20 @@ describeReal('the advice for a failure at a proxy', { loopback: true }, () => {
   it('gives the way out if the proxy allows only the Talos API', async () => {
     const url = `http://alice:hunter2@${await aProxy(403, 50_000)}`;
 
-    expect(await adviceThrough(url)).toEqual(both('get a kubeconfig without a proxy'));
+    const advice = await adviceThrough(url);
+
+    expect(advice).toEqual(both('get a kubeconfig without a proxy'));
+    expect(advice.join()).not.toContain('reboot');
   });
 
-  it('does not blame a proxy which reports that the node is down', async () => {
-    const url = `http://${await aProxy(502)}`;
+  it.each([502, undefined])(
+    'does not blame a proxy that answers %s, as it may for a node that is down',
+    async (status) => {
+      const url = `http://${await aProxy(status)}`;
 
-    expect(await adviceThrough(url)).toEqual(both(`Ichor connects through the proxy ${url}`));
-  });
+      expect(await adviceThrough(url)).toEqual(both(`Ichor connects through the proxy ${url}`));
+    },
+  );
 
   it('names HTTPS_PROXY', async () => {
     const address = await aProxy(407);

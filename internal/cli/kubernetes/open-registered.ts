@@ -112,7 +112,7 @@ export async function fallBackToController(
   if (waitsForApi(invocation))
     printLine(
       invocation.environment.stderr,
-      `note: found no bundle in ${directoryOf(invocation)}, so trying the controller`,
+      `note: found no bundle in ${directoryOf(invocation)}, so this command tries the controller. For another directory, use --dir`,
     );
   try {
     return await openRegistered(invocation, names, (await isKnownHere(invocation)) ? undefined : FIRST_CALL_WINDOW_MS);

@@ -113,7 +113,9 @@ describe('ichor cluster rotate-ca', () => {
       // The proxy and server settings must carry over into the new talosconfig and kubeconfig, which `store` now reads.
       assert.deepEqual(await store.access(), {
         talosProxy: 'socks5://127.0.0.1:1080',
+        talosProxySource: join(folder.path, 'talosconfig'),
         kubernetesProxy: 'http://127.0.0.1:3128',
+        kubernetesProxySource: join(folder.path, 'kubeconfig'),
         kubeconfigServer: { server: 'https://127.0.0.1:16443', serverName: 'api' },
       });
     },

@@ -237,7 +237,7 @@ function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observa
 /** After a leak, the warning against leaving out these targets. */
 export function costOfOmitting(operation: TalosOperation, limits: readonly RefusedTarget[]): string[] {
   const targets = limits.map(({ target }) => target).join(', ');
-  return isLeakResponse(operation) ? [`What you leave out stays leaked: ${targets}.`] : [];
+  return isLeakResponse(operation) ? [`A secret that you leave out stays leaked: ${targets}.`] : [];
 }
 
 /** The targets of an operation that this cluster is able to rotate. */

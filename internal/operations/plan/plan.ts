@@ -8,6 +8,7 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { StorageFindings } from '../../engine/keys/inspect.ts';
 import { sourceOf } from '../../engine/source/bundle.ts';
 import { withoutRecords } from '../../rotation/behind.ts';
@@ -321,7 +322,7 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
   if (limits.length === 0 || remedies[0].action === 'run')
     return {
       message,
-      advice: ownAdvice(move, refusal) ?? adviceText({ reason, remedies }, facts.commandText),
+      advice: ownAdvice(move, refusal) ?? withProxyAdvice(adviceText({ reason, remedies }, facts.commandText), message),
       remedies,
     };
   const possible = possibleTargets(move.operation, limits);

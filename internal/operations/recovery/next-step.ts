@@ -1,4 +1,5 @@
 import { adviceFor, intentOf, type NextStep, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isProxyFault } from '../../../pkg/net/index.ts';
 import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
@@ -34,6 +35,8 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
     if (found?.isMove || found?.advice.node !== undefined) return found.advice;
     byHand ??= found?.advice;
   }
+  // The assessment puts the advice for the proxy before this.
+  if (isProxyFault(nodes.incomplete) && !nodes.etcd?.length) return fix(`The error is: ${nodes.incomplete}.`);
   return nodes.isUnreachable ? fix(NO_ANSWER) : (byHand ?? nodeWork(stored, nodes));
 }
 

@@ -1,10 +1,10 @@
-import { expect, it } from 'vitest';
+import { it } from 'vitest';
 import { forwardProxy } from '../../support/forward-proxy.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
 /** Lets a release store `spec.proxyUrl`, and the current controller and CLI use it. */
 export function storedProxy(released: () => string): void {
-  it.concurrent('rotates through the spec.proxyUrl that an older release has stored', async () => {
+  it.concurrent('rotates through the spec.proxyUrl that an older release has stored', async ({ expect }) => {
     await using lab = await aLab('--controller');
     using proxy = await forwardProxy();
     const ask = (program: string, line: string) => lab.ask(program, `${line} --kubeconfig management.kubeconfig`);
