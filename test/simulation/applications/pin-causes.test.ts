@@ -60,6 +60,11 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
       message: 'birch was down for 1200 s, not 562 s',
     }),
   },
+  "a budget holds a replica, because its neighbour's successor finds no room": {
+    'the successor is Pending for another reason': rewritten('Insufficient memory', 'node(s) had untolerated taint'),
+    'no budget holds the replica': rewritten(/PodDisruptionBudget \w+/, 'the API server'),
+    'the drain evicted no replica': without(/stops: eviction/),
+  },
   'the pods without room differ in priority': {
     'their priorities are equal': withApps({ priority: 0 }),
     'the pod had room': without(/no other node can run/),

@@ -111,6 +111,20 @@ export const ROOM_PINS: Readonly<Record<string, Pin>> = {
       return wasToFit && outage.scenario.apps.some(tookRoom) ? restOfDrain(outage) : 0;
     }),
   },
+  "a budget holds a replica, because its neighbour's successor finds no room": {
+    scenario: reboots('1+1', [
+      { replicas: 2, memory: 3, budget: { maxUnavailable: 1 }, startsOn: ['cp1', 'cp1'] },
+      { memory: 8, startsOn: ['w1'] },
+    ]),
+    rules: ['W4 no drain begins that cannot end'],
+    when: (failure) =>
+      evictedIn(failure).some(
+        ({ name, replicas }) =>
+          replicas > 1 &&
+          failure.message.includes(`is held by PodDisruptionBudget ${name}`) &&
+          RegExp(`its pod ${name}-\\S+ cannot be scheduled: [^/]*/[^/]* Insufficient `).test(failure.message),
+      ),
+  },
   'slow starts stall two drains that have evicted a replica without room': {
     scenario: reboots('1+1', [{ replicas: 2, memory: 5, startsOn: ['cp1', 'w1'] }, SLOW_POD, SLOW_POD, SLOW_POD]),
     rules: ['W8 Ichor ends without help if the script does'],
