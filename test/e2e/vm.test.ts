@@ -24,7 +24,7 @@ describeReal('Ichor on a VM with Talos in metal mode', { tools: RIG_TOOLS, root:
     const config = await activeConfig();
 
     await vm.talosctl('reboot --mode powercycle --wait=false');
-    await waitFor('the second boot', 600_000, () => vm.cluster.machine('cp1').boots() === 2, 1_000);
+    await vm.booting(waitFor('the second boot', 600_000, () => vm.cluster.machine('cp1').boots() === 2, 1_000));
     await vm.cluster.start();
 
     expect(await activeConfig()).toBe(config);
