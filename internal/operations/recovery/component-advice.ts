@@ -13,11 +13,11 @@ export function etcdAdvice({ etcd = [], unreadPlanes = [], incomplete, addresses
   if (etcd.length === 0) return undefined;
   const sick = etcd.flatMap(({ kind, node }) => (kind === 'member' && node ? [node] : []));
   if (sick.length === 0) return etcd.some(({ kind }) => kind === 'alarm') ? adviceFor('EtcdAlarm') : MEMBERSHIP;
-  const talosctl = talosctlFor(sick, addresses);
+  const nodes = addressesOf(sick, addresses);
   return [
     unreadPlanes.length > 0 &&
       `Make ${someNames(unreadPlanes)} reachable, because etcd needs a majority of its members.`,
-    `Check etcd on ${someNames(sick)} with ${talosctl} service etcd and ${talosctl} logs etcd.`,
+    `Check etcd on ${someNames(sick)} with talosctl -n ${nodes} service etcd and talosctl -n ${nodes} logs etcd.`,
     incomplete !== undefined && 'A member is also unhealthy while most control planes are down.',
     incomplete !== undefined && STALE_SERVICES,
   ]
@@ -39,10 +39,10 @@ export function apiServerAdvice({
   }
   if (silentApiServers.length === 0) return undefined;
   const names = silentApiServers.map(({ name }) => name);
-  const talosctl = talosctlFor(names, addresses);
-  return `Check kube-apiserver on ${someNames(names)}. Find its container with ${talosctl} containers -k, and read its log with ${talosctl} logs -k ID.`;
+  const nodes = addressesOf(names, addresses);
+  return `Check kube-apiserver on ${someNames(names)}. Find its container with talosctl -n ${nodes} containers -k, and read its log with talosctl -n ${nodes} logs -k ID.`;
 }
 
-function talosctlFor(nodes: readonly string[], addresses: Compared['addresses']): string {
-  return `talosctl -n ${nodes.map((name) => addresses?.get(name) ?? name).join(',')}`;
+function addressesOf(nodes: readonly string[], addresses: Compared['addresses']): string {
+  return nodes.map((name) => addresses?.get(name) ?? name).join(',');
 }
