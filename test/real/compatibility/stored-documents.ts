@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
@@ -44,7 +44,7 @@ export function storedDocuments(released: () => string): void {
     expect(differing).toEqual(TARGETS.filter((target) => !target.startsWith('talos')));
   }, 900_000);
 
-  it.concurrent('recovers a cluster that an older release imported in the middle of a rotation', async () => {
+  it.concurrent('recovers a cluster that an older release imported in the middle of a rotation', async ({ expect }) => {
     await using lab = await aLab();
     const { directory } = lab;
     const rotate = 'cluster rotate --only kubernetes-aggregator --yes --follow --settle 1s';
@@ -52,7 +52,15 @@ export function storedDocuments(released: () => string): void {
     await untilAudit(directory, old, 0, (each) => each.effect === 'apply-config' && each.phase === 'after');
     old.kill9();
     expect(await old.ended, old.output()).toBe(137);
-    const imported = await lab.ask(released(), 'cluster import --dir ../new --talosconfig talosconfig');
+    // The config restarts the only API server. Without it, an import warns that it cannot see the rotation's Lease.
+    let imported: Awaited<ReturnType<typeof lab.ask>>;
+    await expect
+      .poll(async () => {
+        rmSync(join(directory, '../new'), { recursive: true, force: true });
+        imported = await lab.ask(released(), 'cluster import --dir ../new --talosconfig talosconfig');
+        return JSON.stringify(imported);
+      })
+      .not.toContain('could not check for an unfinished rotation');
     expect(imported.code, imported.stderr).toBe(0);
     expect(readdirSync(join(directory, '../new/documents'))).toContain('lost-rotation.yaml');
     const { findings } = (await lab.ask(CURRENT, 'cluster status --dir ../new')).json;

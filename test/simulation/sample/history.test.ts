@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -246,4 +246,24 @@ it('a copy from the hand-off cannot resume once a later rotation has replaced it
 
   exited(resumed, 'refused');
   expect(resumed.stderr).toContain('the bundle is out of date');
+});
+
+// A known limit: unless etcd has a second CA, only the Lease shows that a rotation is unfinished.
+it('an import in mid-rotation only warns while no API server answers, and finds the rotation afterwards', async () => {
+  const cluster = await aCaCluster(1);
+  const { apiServer } = cluster.world.find('cp1').plane;
+  const importing = async () => {
+    const path = join(anEmptyFolder(), 'prod');
+    const run = await cluster.run(`cluster import --dir ${path} --talosconfig ${cluster.path}/talosconfig`);
+    return {
+      isWarned: (exited(run) + run.stderr).includes('could not check for an unfinished rotation'),
+      isRecorded: existsSync(join(path, 'documents/lost-rotation.yaml')),
+    };
+  };
+  exited(await cluster.run('cluster rotate --only kubernetes --yes --settle 1s'), 'handoff');
+
+  apiServer.isRunning = false;
+  expect(await importing()).toEqual({ isWarned: true, isRecorded: false });
+  apiServer.isRunning = true;
+  expect(await importing()).toEqual({ isWarned: false, isRecorded: true });
 });
