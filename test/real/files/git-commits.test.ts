@@ -119,6 +119,18 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
     expect(await staged()).toContain('prod/secrets.yaml');
   });
 
+  // A known limit: at the top of a work tree, the rules that git cannot remove are in that repository's `.git`.
+  it.each([true, false])('include no key from a former repository only if Ichor ran (ran: %s)', async (hasRun) => {
+    const { sh, open, staged } = await aWorkplace();
+    await sh('git init -q prod');
+    await open();
+    await sh('rm -rf prod/.git; git init -q');
+    if (hasRun) await open();
+    await sh('git clean -qfd');
+
+    expect((await staged()).includes('prod/secrets.yaml')).toBe(!hasRun);
+  });
+
   it('include a .gitignore from which the owner has deleted its own rule', async () => {
     const { sh, open, staged } = await aWorkplace();
     await sh("sed -i '/^.\\.gitignore$/d' prod/.gitignore; git init -q");
