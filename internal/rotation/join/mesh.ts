@@ -8,6 +8,7 @@ import { someNames } from '../names.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { CALL_DEADLINE_MS } from '../quiescence.ts';
+import { fix } from '../remedies/remedy.ts';
 import { delivered, dueOn } from './delivery.ts';
 import { everyNodeRead, noForeignSecrets } from './gates.ts';
 import type { MeshReading, NodeJoin } from './observation.ts';
@@ -28,32 +29,47 @@ const COMMIT_WITHIN_MS = TRIAL_MS - CALL_DEADLINE_MS - 15_000;
 
 const NO_IMPACT = { restartsApiServer: false, restartsKubelet: false, changesCas: false, isCutOff: false };
 
+/** What prevents a trial, and what the user can do about it. */
+type Obstacle = readonly [why: string, cure: string];
+
 /** Why a trial of the new identity may not start. */
 export function meshBlocker(context: Context): Blocker | undefined {
   if (due(context).length === 0) return undefined;
-  const why = whyUnsafe(context) ?? whyRenumbered(context) ?? whyNoDiscovery(context) ?? whyUnaccepted(context);
-  return why === undefined
-    ? undefined
-    : { reason: 'JoinSecretUnsupported', message: `the cluster identity cannot be rotated with KubeSpan: ${why}` };
+  const obstacle = whyUnsafe(context) ?? whyRenumbered(context) ?? whyNoDiscovery(context) ?? whyUnaccepted(context);
+  if (obstacle === undefined) return undefined;
+  const [why, cure] = obstacle;
+  const message = `the cluster identity cannot be rotated with KubeSpan: ${why}`;
+  return { reason: 'JoinSecretUnsupported', message, remedies: [fix(cure)] };
 }
 
-function whyUnsafe(context: Context): string | undefined {
-  if (joinOf(context).isInside) return 'Ichor runs inside the mesh. Rotate it from a directory on a host outside';
+function whyUnsafe(context: Context): Obstacle | undefined {
+  if (joinOf(context).isInside)
+    return ['Ichor runs inside the mesh', 'Rotate the cluster identity from a directory on a host outside the mesh.'];
   const proxied = context.observation.machines.filter(({ via }) => via !== undefined).map(({ name }) => name);
-  if (proxied.length > 0) return `Ichor reaches ${someNames(proxied)} only through another node`;
+  if (proxied.length > 0)
+    return [
+      `Ichor reaches ${someNames(proxied)} only through another node`,
+      `Open TCP port 50000 of ${someNames(proxied)} to where Ichor runs.`,
+    ];
   const { length } = controlPlanes(context);
-  return length % 2 === 0 ? `a split of the ${length} control planes could leave neither half with quorum` : undefined;
+  if (length % 2 === 1) return undefined;
+  return [
+    `a split of the ${length} control planes could leave neither half with quorum`,
+    'Add a control plane, so that their number is odd.',
+  ];
 }
 
 /**
  * Refuses a new cluster identity if a node uses its KubeSpan address for etcd or as its node IP. That address changes
  * with the cluster ID: at once on Talos 1.9, otherwise at its next boot.
  */
-function whyRenumbered({ observation }: Context): string | undefined {
+function whyRenumbered({ observation }: Context): Obstacle | undefined {
   const node = observation.machines.find((each) => nodeJoin(each)?.mesh?.meshAddress !== undefined);
   return (
-    node &&
-    `${node.name} uses its KubeSpan address ${nodeJoin(node)?.mesh?.meshAddress} for etcd or as a node IP, and that address changes with the cluster ID. Move etcd's advertisedSubnets and the kubelet's node IP to another network first`
+    node && [
+      `${node.name} uses its KubeSpan address ${nodeJoin(node)?.mesh?.meshAddress} for etcd or as a node IP, and that address changes with the cluster ID`,
+      "Move etcd's advertisedSubnets and the kubelet's node IP to another network first.",
+    ]
   );
 }
 
@@ -61,24 +77,30 @@ function whyRenumbered({ observation }: Context): string | undefined {
  * Refuses a new cluster identity unless the nodes reach the discovery service. Every change of identity, even a
  * rollback, drops a node's KubeSpan peers, and only that service restores them.
  */
-function whyNoDiscovery(context: Context): string | undefined {
+function whyNoDiscovery(context: Context): Obstacle | undefined {
   for (const node of due(context)) {
     const error = nodeJoin(node)?.mesh?.discoveryError;
     if (error?.known === false)
-      return `Ichor cannot tell whether ${node.name} reaches its discovery service (${error.message}). Try again when talosctl logs controller-runtime works`;
+      return [
+        `Ichor cannot tell whether ${node.name} reaches its discovery service (${error.message})`,
+        'Try again when talosctl logs controller-runtime works.',
+      ];
     if (error?.value !== undefined)
-      return `${node.name} cannot reach its discovery service (${error.value}), and without it not even a rollback restores the tunnels. Try again two minutes after the service is back`;
+      return [
+        `${node.name} cannot reach its discovery service (${error.value}), and without it not even a rollback restores the tunnels`,
+        'Try again two minutes after the discovery service is back.',
+      ];
   }
   return undefined;
 }
 
-function whyUnaccepted({ observation: { operation } }: Context): string | undefined {
+function whyUnaccepted({ observation: { operation } }: Context): Obstacle | undefined {
   const made = operation.status.joinRotation?.meshTrials ?? 0;
   if (made < (operation.spec.rotation?.meshInterruptions ?? 0)) return undefined;
-  const how = 'with --accept-mesh-interruption or spec.rotation.meshInterruptions';
+  const how = 'with --accept-mesh-interruption or spec.rotation.meshInterruptions.';
   return made > 0
-    ? `trial ${made} was rolled back. Accept another interruption ${how}, or abort`
-    : `${MESH_INTERRUPTION}. Accept that ${how}`;
+    ? [`trial ${made} was rolled back`, `Accept another interruption ${how}`]
+    : [MESH_INTERRUPTION, `Accept that interruption ${how}`];
 }
 
 /** Every KubeSpan node has a tunnel to every other. */

@@ -87,8 +87,8 @@ describe('the cluster identity on a cluster with KubeSpan', () => {
   const aMesh = (more = {}) => aCluster(3, { workers: 1, kubeSpan: true, ...more });
 
   it.each([
-    [ROTATE, {}, /stops for up to 3.5 minutes. Accept that with --accept-mesh-interruption/],
-    [ACCEPTED, { firewalled: ['w1'] }, /reaches w1 only through another node/],
+    [ROTATE, {}, /stops for up to 3.5 minutes\nAccept that interruption with --accept-mesh-interruption/],
+    [ACCEPTED, { firewalled: ['w1'] }, /reaches w1 only through another node\nOpen TCP port 50000 of w1/],
   ])('is not rotated without consent to an outage, or with a firewalled node: %s %j', async (command, more, why) => {
     const run = await (await aMesh(more)).ichor(command);
 
@@ -181,7 +181,8 @@ describe('the cluster identity on a cluster with KubeSpan', () => {
 
     const stop = new AbortController();
     cluster.world.clock.schedule(60_000, () => stop.abort());
-    expect((await cluster.ichor(ROTATE, undefined, stop.signal)).stdout).toContain('trial 1 was rolled back');
+    const { stdout } = await cluster.ichor(ROTATE, undefined, stop.signal);
+    expect(stdout).toMatch(/trial 1 was rolled back.*--accept-mesh-interruption.*operation abort/s);
     exited(await cluster.ichor('operation abort --yes'));
 
     await expectReplaced(cluster, []);
