@@ -234,10 +234,11 @@ function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observa
   return { ...step, advice: { ...step.advice, description: sentences.join(' ') }, omitsTargets: true };
 }
 
-/** After a leak, the warning against leaving out these targets. */
+/** After a leak, what leaving out these targets costs. A slow cure, such as an upgrade, must not delay the others. */
 export function costOfOmitting(operation: TalosOperation, limits: readonly RefusedTarget[]): string[] {
   const targets = limits.map(({ target }) => target).join(', ');
-  return isLeakResponse(operation) ? [`A secret that you leave out stays leaked: ${targets}.`] : [];
+  const order = 'If the fix takes time, rotate the other secrets now, and the rest after the fix.';
+  return isLeakResponse(operation) ? [`A secret that you leave out stays leaked: ${targets}. ${order}`] : [];
 }
 
 /** The targets of an operation that this cluster is able to rotate. */

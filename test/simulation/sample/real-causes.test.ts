@@ -31,6 +31,17 @@ describe('a leak response that cannot rotate every secret', () => {
     expect(next.args).toContain(blocked.possible.join());
   });
 
+  it('gives the cure for KubeSpan first, and does not let a slow cure delay the other secrets', async () => {
+    const { ichor } = await aCluster(3, { kubeSpan: true });
+
+    const { blocked } = JSON.parse(exited(await ichor('cluster rotate --all --compromised --dry-run -o json')));
+
+    expect(blocked.remedies.map(({ description }) => description)).toEqual([
+      expect.stringContaining('--accept-mesh-interruption'),
+      expect.stringMatching(/stays leaked: cluster-identity\. If the fix takes time, rotate the other secrets now/),
+    ]);
+  });
+
   it('is the only rotation whose refusal speaks of a leak', async () => {
     const { stderr } = await (await aCluster(2)).ichor('cluster rotate --all --yes');
 
