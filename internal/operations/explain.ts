@@ -2,13 +2,13 @@ import type { Remedies, TalosOperation } from '../../api/v1alpha1/index.ts';
 import { messageOf } from '../../pkg/errors/index.ts';
 import { withProxyAdvice } from '../../pkg/net/index.ts';
 import { reportsFailureOf } from '../engine/failures.ts';
+import { reportedRemedies } from '../engine/report/remedies.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
-import { remediesOf } from '../rotation/remedies/index.ts';
 import { CHECK_ROUTE, isOutOfReach } from '../rotation/remedies/nodes.ts';
 import { explainedText, hasCause } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -84,7 +84,7 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
   try {
     const observation = await live.view.observe(await asHurried(live.store, operation));
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
-    const own = remediesOf(decision, observation);
+    const own = reportedRemedies(decision, observation);
     const remedies = own && (await withStoreFirst(own, live));
     const reported = { ...decision, ...explainedText(decision, observation, own) };
     const explanation = explain(operation, reported, remedies);

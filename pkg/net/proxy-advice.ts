@@ -19,7 +19,7 @@ export function withProxyAdvice(advice: string, error: string = ''): string {
   if (proxy === undefined) return advice;
   // The advice may quote the error.
   const rest = advice.replace(note, '');
-  if (!isProxyFault(error)) return `${rest}${rest.endsWith('.') ? ' ' : '\n'}Ichor connects through ${proxy}.`;
+  if (!isProxyFault(error)) return `${rest}${/^.*\.$/.test(rest) ? ' ' : '\n'}Ichor connects through ${proxy}.`;
   if (proxy.startsWith('the invalid')) return `Correct ${proxy}. ${rest}`;
   return `Check that the proxy is running, accepts your login and allows the port: Ichor cannot connect through ${proxy}. ${rest}`;
 }

@@ -61,6 +61,16 @@ describeReal('the advice for a failure at a proxy', { loopback: true }, () => {
     );
   });
 
+  it('names the talosconfig of an import', async () => {
+    await adviceThrough('socks5://alice:hunter2@127.0.0.1:1');
+    const options = { directory: folder.path, now: Date.now(), connections: createConnections({}) };
+
+    const { stderr } = await runInProcess(['cluster', 'import', '--dir', 'new', '--talosconfig', path], options);
+
+    expect(stderr).toContain(`the proxy socks5://127.0.0.1:1 from ${path}`);
+    expect(stderr).not.toMatch(/alice|hunter/);
+  });
+
   it.each([
     'http://alice:1/hunter2@127.0.0.1:1',
     'http://alice:hunter%@127.0.0.1:1',

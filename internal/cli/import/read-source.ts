@@ -60,7 +60,8 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
     };
   }
   const kubeconfigs = [join(dirname(talosconfigPath), 'kubeconfig'), ...defaultKubeconfigsOf(environment)];
-  const target = { connections: await environment.connections(), context, kubeconfigs, name: nameOf(invocation) };
+  const connections = await environment.connections();
+  const target = { connections, context, talosconfigPath, kubeconfigs, name: nameOf(invocation) };
   const { warnings, ...verified } = await (file === undefined
     ? bundleFromCluster(target, environment.clock)
     : verifyBundle(file.document, target, environment.clock));

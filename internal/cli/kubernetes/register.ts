@@ -128,7 +128,9 @@ async function fromDirectory(
   if (flag(options, 'offline'))
     return { document, talosconfig, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
   const kubeconfigs = [files.path('kubeconfig'), ...defaultKubeconfigsOf(environment)];
-  const target = { connections: await environment.connections(), context, kubeconfigs };
+  // A directory without a talosconfig uses the default one.
+  const talosconfigPath = (await store.access()).talosProxySource ?? files.path('talosconfig');
+  const target = { connections: await environment.connections(), context, talosconfigPath, kubeconfigs };
   const { cluster, encryptionPatch, warnings, loggingSecrets } = await verifyBundle(
     document,
     target,

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type OperationStatus, pendingStatus } from '../../../api/v1alpha1/index.ts';
+import { proxyNote } from '../../../pkg/net/index.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
+import { blockedBy } from '../../rotation/decision.ts';
 import { isNews, statusOf } from './report.ts';
 
 describe('the status of an operation while a drain is retried', () => {
@@ -97,4 +99,15 @@ it('keeps the first entry of each stage in a full history, and otherwise the new
     'Dropping 0',
     ...messages('Dropping').slice(-47),
   ]);
+});
+
+it('begins the remedies of a block with a proxy that refuses, and with the field that names it', () => {
+  const observation = anObservation({ stage: 'Accepting' });
+  const note = proxyNote({ proxy: 'http://alice:hunter2@bastion:3128', proxySource: 'spec.proxyUrl' });
+  const message = `proxy bastion:3128 did not connect to 10.0.0.1:50000: HTTP 403${note}`;
+  const decision = blockedBy({ reason: 'MachineListIncomplete', message });
+
+  const { remedies } = statusOf({ operation: observation.operation, decision, observation, patch: undefined });
+
+  expect(remedies[0].description).toMatch(/^Check that the proxy .* http:\/\/bastion:3128 from spec\.proxyUrl\. /);
 });

@@ -12,12 +12,12 @@ import { type Decision, retriesBlock, type StatusPatch } from '../../rotation/de
 import { waitsAfter } from '../../rotation/hold.ts';
 import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { remediesOf } from '../../rotation/remedies/index.ts';
 import { reportText } from '../../rotation/report-text.ts';
 import { wallDate } from '../../rotation/wall-time.ts';
 import type { OperationChange } from '../ports.ts';
 import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
+import { reportedRemedies } from './remedies.ts';
 
 /** How many changes of reason or message the status keeps. */
 export const HISTORY_LENGTH = 50;
@@ -36,7 +36,7 @@ export interface StatusInput {
 export function statusOf(input: StatusInput): OperationStatus {
   const { operation, observation, patch } = input;
   const { remedies: previous, ...status } = operation.status;
-  const remedies = retriesBlock(status, input.decision) ? previous : remediesOf(input.decision, observation);
+  const remedies = retriesBlock(status, input.decision) ? previous : reportedRemedies(input.decision, observation);
   const { message, subject } = reportText(input.decision, observation, remedies);
   const decision = { ...input.decision, message };
   const now = new Date(observation.now).toISOString();

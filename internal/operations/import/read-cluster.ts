@@ -135,9 +135,10 @@ async function readControlPlane(target: ImportTarget, midRotation = false): Prom
 }
 
 /** The config of the first endpoint that is a control plane. It is a worker's only if every endpoint is a worker. */
-async function readConfig({ connections, context }: ImportTarget): Promise<{ config: string; address: string }> {
+async function readConfig(target: ImportTarget): Promise<{ config: string; address: string }> {
+  const { connections, context, talosconfigPath } = target;
   const { endpoints, trust, credentials } = context;
-  const route = { proxy: proxyOfContext(context), proxySource: 'the talosconfig' };
+  const route = { proxy: proxyOfContext(context), proxySource: talosconfigPath };
   let worker: { config: string; address: string } | undefined;
   let failure: unknown;
   for (const address of endpoints.map(addressOfEndpoint)) {

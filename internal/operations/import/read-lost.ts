@@ -121,10 +121,10 @@ function unreachable(why: string): OperationError {
  * stages of a rotation trust each other.
  */
 async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, clock: Clock): Promise<Session> {
-  const { connections, context, kubeconfigs = [] } = target;
+  const { connections, context, talosconfigPath, kubeconfigs = [] } = target;
   const cas = [secrets.kubernetes.certificate, ...view.kubernetes.accepted].map(({ fingerprint }) => fingerprint);
   const route = await readKubernetesAccess(createNodeFileSystem(), kubeconfigs, async () => cas);
-  const access = async () => ({ ...throughTalosProxy(proxyOfContext(context), 'the talosconfig'), ...route });
+  const access = async () => ({ ...throughTalosProxy(proxyOfContext(context), talosconfigPath), ...route });
   const endpoints = async (): Promise<string[]> => context.endpoints.map(addressOfEndpoint);
   const session = createSession({ connections, clock, store: { access, endpoints } });
   const trust = [secrets.talos.certificate, ...view.talos.accepted, ...context.trust];
