@@ -1,7 +1,9 @@
 import {
   type CertificateAndKey,
+  KEY_ALGORITHMS,
   keyFits,
   keyTypeName,
+  keyTypeOf,
   PkiError,
   parseCertificates,
   parsePrivateKey,
@@ -26,8 +28,9 @@ export function readCa(texts: { readonly certificate: PlacedPem; readonly key: P
     const problem = `expected exactly one certificate, found ${chain.length + 1}. Keep only the CA itself: the nodes would trust every CA that its root has issued`;
     throw new BundleError('malformed', texts.certificate.at, problem);
   }
-  if (!/^(ed25519$|ecdsa-|rsa-\d)/.test(keyTypeName(certificate))) {
-    const problem = `the CA has a key of the type ${keyTypeName(certificate)}, which Ichor cannot use. It supports Ed25519, ECDSA (P-256, P-384 and P-521) and RSA`;
+  // An RSA key of an unusual size can still be replaced.
+  if (keyTypeOf(certificate.algorithm) === undefined && !/^rsa-\d/.test(keyTypeName(certificate))) {
+    const problem = `the CA has a key of the type ${keyTypeName(certificate)}, which Ichor cannot use. It supports ${KEY_ALGORITHMS.join(', ')}`;
     throw new BundleError('unsupported', texts.certificate.at, problem);
   }
   const key = placed(texts.key.at, () => parsePrivateKey(texts.key.pem));

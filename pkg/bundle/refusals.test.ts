@@ -214,7 +214,7 @@ describe('opening an invalid bundle', () => {
 });
 
 it('refuses a CA whose key type Ichor cannot use, and names that type', async () => {
-  const subject = generateKeyPairSync('ml-dsa-65').privateKey;
+  const subject = generateKeyPairSync('ed448').privateKey;
   const issuer = generateKeyPairSync('ed25519').privateKey;
   const template = { subject: { o: ['talos'] }, issuer: { o: ['talos'] }, serial: Uint8Array.of(1), isCa: true };
   const { pem } = await signCertificate(
@@ -227,7 +227,7 @@ it('refuses a CA whose key type Ichor cannot use, and names that type', async ()
     fixture().replace(/( {4}os:\n +crt: ).*(\n +key: ).*/, `$1${base64(pem)}$2${base64(key)}`),
   );
 
-  expect(found).toEqual({ kind: 'unsupported', message: expect.stringMatching(/certs.os.crt: .* type ml-dsa-65,/) });
+  expect(found).toEqual({ kind: 'unsupported', message: expect.stringMatching(/certs.os.crt: .* type ed448,/) });
 });
 
 describe('a bundle without an encryption key', () => {

@@ -4,6 +4,7 @@ import {
   hasNameConstraints,
   isIntermediate,
   keyFamily,
+  keyTypeOf,
   lintRotation,
 } from '../pki/index.ts';
 import { CA_TARGETS, caOf, type SecretsBundle } from './bundle.ts';
@@ -97,14 +98,16 @@ function caProblems(target: CaTarget, { current, next, now }: Change): Found[] {
     { name: `the current ${each} CA`, certificate: caOf(current, each).certificate },
     { name: `the ${each} CA of the same bundle`, certificate: caOf(next, each).certificate },
   ]);
-  const isEd25519 = keyFamily(certificate) === 'ed25519' && keyFamily(old.certificate) !== 'ed25519';
+  const type = keyFamily(certificate) === keyFamily(old.certificate) ? undefined : keyTypeOf(certificate.algorithm);
   return [
     hasNameConstraints(certificate) &&
       'has name constraints. Ichor cannot verify that they allow every name and address that the nodes need',
     ...lintRotation([{ target, old, new: fresh }], { now, others }).map(({ message }) => message),
     certificate.notAfter < now + LEAST_LIFETIME_DAYS * 86_400_000 &&
       `expires at ${new Date(certificate.notAfter).toISOString()}; a new CA must be valid for ${LEAST_LIFETIME_DAYS} more days`,
-    isEd25519 && target !== 'talos' && 'has an Ed25519 key, which is supported only for the Talos CA. Use ECDSA or RSA',
+    type?.isTalosOnly === true &&
+      target !== 'talos' &&
+      `has an ${type.family} key, which is supported only for the Talos CA. Use ECDSA or RSA`,
     isIntermediate(certificate) && (REFUSED_INTERMEDIATES[target] ?? false),
   ];
 }

@@ -134,7 +134,10 @@ describe('the key algorithm for a replacement CA', () => {
     expect(successorAlgorithm({ algorithm })).toBe(expected);
   });
 
-  it.each(['ml-dsa-65', 'rsa-8192', 'ed448'])('cannot be chosen if the current key type is unsupported: %s', (name) => {
-    expect(() => successorAlgorithm({ algorithm: `other:${name}` })).toThrow(`a key of the type ${name},`);
-  });
+  it.each(['slh-dsa-sha2-128s', 'rsa-8192', 'ed448'])(
+    'cannot be chosen if the current key type is unsupported: %s',
+    (name) => {
+      expect(() => successorAlgorithm({ algorithm: `other:${name}` })).toThrow(`a key of the type ${name},`);
+    },
+  );
 });

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import type { Certificate, CertificateAlgorithm, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { PkiError } from './errors.ts';
+import { isKeyAlgorithm, type KeyAlgorithm } from './key-types.ts';
 import { fieldsOf } from './lint.ts';
 import { generatePrivateKey, writePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
@@ -63,7 +64,7 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
       isCa: true,
       subjectKeyId: random(20),
     },
-    { subject: key, issuer: key, digest: digestFor(algorithm) },
+    { subject: key, issuer: key },
   );
   const ca = { certificate, key: writePrivateKey(key) };
   await confirmRsa(ca);
@@ -77,7 +78,7 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
  */
 export function successorAlgorithm(old: Certificate): KeyAlgorithm {
   const { algorithm } = old;
-  if (!algorithm.startsWith('other:')) return algorithm as KeyAlgorithm;
+  if (isKeyAlgorithm(algorithm)) return algorithm;
   if (Number(/^other:rsa-(\d+)$/.exec(algorithm)?.[1]) < 4096) return 'rsa-4096';
   throw new PkiError(
     'unsupported',
@@ -96,10 +97,4 @@ export function keyTypeName({ algorithm }: Certificate): string {
  */
 export function successorName(old: Certificate): string | undefined {
   return fieldsOf(old).subjectKeyId === undefined ? `ca-${old.fingerprint.slice(0, 8)}` : undefined;
-}
-
-/** The digest that matches the strength of an ECDSA key. */
-export function digestFor(algorithm: CertificateAlgorithm): 'SHA-256' | 'SHA-384' | 'SHA-512' {
-  if (algorithm === 'ecdsa-p384') return 'SHA-384';
-  return algorithm === 'ecdsa-p521' ? 'SHA-512' : 'SHA-256';
 }

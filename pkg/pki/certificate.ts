@@ -1,9 +1,13 @@
-import { hash, type KeyObject, X509Certificate } from 'node:crypto';
+import { hash, X509Certificate } from 'node:crypto';
 import { PkiError } from './errors.ts';
+import { algorithmOf, type CertificateAlgorithm } from './key-types.ts';
+import { mlDsaIn, requireMlDsa } from './ml-dsa.ts';
 import { type PemBlock, scanPem, writePemBlock } from './pem.ts';
 import { remembered } from './remember.ts';
 import type { PrivateKeyPem } from './secret.ts';
 import { readX509 } from './x509-fields.ts';
+
+export { algorithmOf, type CertificateAlgorithm, type KeyAlgorithm } from './key-types.ts';
 
 /** A SHA-256 digest in lower-case hexadecimal. */
 export type Fingerprint = string & { readonly __brand: 'Fingerprint' };
@@ -12,19 +16,6 @@ export type Fingerprint = string & { readonly __brand: 'Fingerprint' };
 export function shortFingerprint(fingerprint: string): string {
   return fingerprint.slice(0, 16);
 }
-
-/** The key algorithms that Ichor creates and accepts. */
-export type KeyAlgorithm =
-  | 'ed25519'
-  | 'ecdsa-p256'
-  | 'ecdsa-p384'
-  | 'ecdsa-p521'
-  | 'rsa-2048'
-  | 'rsa-3072'
-  | 'rsa-4096';
-
-/** A certificate's key algorithm. One that Ichor does not support has the prefix `other:`, as in `other:rsa-1024`. */
-export type CertificateAlgorithm = KeyAlgorithm | `other:${string}`;
 
 /** A parsed X.509 certificate, as plain data. */
 export interface Certificate {
@@ -173,36 +164,21 @@ export function certificateFromDer(der: Uint8Array, pem = writePemBlock('CERTIFI
   };
 }
 
-/** The algorithm of a public or private key, as Ichor names it. */
-export function algorithmOf(key: KeyObject): CertificateAlgorithm {
-  const type = key.asymmetricKeyType ?? 'unknown';
-  const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
-  if (type === 'ed25519') return 'ed25519';
-  if (type === 'ec') return CURVES[namedCurve ?? ''] ?? `other:${namedCurve ?? 'ec'}`;
-  if (type === 'rsa') return RSA_SIZES[modulusLength ?? 0] ?? `other:rsa-${modulusLength ?? 0}`;
-  return `other:${type}`;
-}
-
 /** SHA-256 of `bytes` as a {@link Fingerprint}. */
 export function sha256(bytes: Uint8Array): Fingerprint {
   return hash('sha256', bytes, 'hex') as Fingerprint;
 }
 
-const CURVES: Readonly<Record<string, KeyAlgorithm>> = {
-  prime256v1: 'ecdsa-p256',
-  secp384r1: 'ecdsa-p384',
-  secp521r1: 'ecdsa-p521',
-};
-
-const RSA_SIZES: Readonly<Record<number, KeyAlgorithm>> = { 2048: 'rsa-2048', 3072: 'rsa-3072', 4096: 'rsa-4096' };
-
 function decode(der: Uint8Array) {
   try {
     // Node interprets the fields. `readX509` also requires strict DER without trailing bytes, as Go does.
     const fields = readX509(der);
+    const mlDsa = mlDsaIn(fields.publicKeyInfo);
+    if (mlDsa !== undefined) requireMlDsa(mlDsa);
     const x509 = new X509Certificate(der);
     return { x509, fields, publicKey: x509.publicKey };
   } catch (cause) {
+    if (cause instanceof PkiError) throw cause;
     throw new PkiError('invalid-certificate', `not an X.509 certificate: ${(cause as Error).message}`, {
       cause,
     });

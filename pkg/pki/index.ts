@@ -38,6 +38,7 @@ export {
   pickJoinSecrets,
   type TokenProbe,
 } from './join-secrets.ts';
+export { isKeyAlgorithm, KEY_ALGORITHMS, KEY_TYPES, type KeyType, keyTypeOf } from './key-types.ts';
 export {
   etcdClientProfile,
   frontProxyClientProfile,
@@ -58,12 +59,14 @@ export {
   lintCa,
 } from './lint.ts';
 export { type CaChange, type LintRotationOptions, lintRotation } from './lint-rotation.ts';
+export { isMlDsa } from './ml-dsa.ts';
 // Internal: for readers and writers of whole files, and for tests.
 export { type PemBlock, type PemProblem, type PemScan, parsePem, scanPem, writePemBlock } from './pem.ts';
 export {
   keyAlgorithm,
   keyFingerprint,
   keyFits,
+  keyLabel,
   keyObjectOf,
   parsePrivateKey,
   toPkcs8,

@@ -1,9 +1,9 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
-import { digestFor } from './ca.ts';
-import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { PkiError } from './errors.ts';
+import { type KeyAlgorithm, keyTypeOf } from './key-types.ts';
 import { type LintRule, lintCa } from './lint.ts';
-import { generatePrivateKey, keyAlgorithm, keyObjectOf, writePrivateKey } from './private-key.ts';
+import { generatePrivateKey, keyObjectOf, writePrivateKey } from './private-key.ts';
 import { readRequest } from './request.ts';
 import { type NameParts, signCertificate } from './sign.ts';
 import { type KeyUsageName, readX509 } from './x509-fields.ts';
@@ -95,7 +95,7 @@ function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): P
       dns,
       ips,
     },
-    { subject: key, issuer: keyObjectOf(ca.key), digest: digestFor(keyAlgorithm(ca.key)) },
+    { subject: key, issuer: keyObjectOf(ca.key) },
   );
 }
 
@@ -141,9 +141,6 @@ function clientProfile(cn: string, now: number): LeafProfile {
   return { subject: { cn }, usages: ['client'], keyUsages: ['digitalSignature', 'keyEncipherment'], now };
 }
 
-function leafAlgorithm(ca: CertificateAndKey): KeyAlgorithm {
-  const algorithm = keyAlgorithm(ca.key);
-  if (algorithm === 'ed25519') return 'ed25519';
-  if (algorithm === 'ecdsa-p384' || algorithm === 'ecdsa-p521') return 'ecdsa-p384';
-  return algorithm.startsWith('rsa-') ? 'rsa-4096' : 'ecdsa-p256';
+function leafAlgorithm({ certificate }: CertificateAndKey): KeyAlgorithm {
+  return keyTypeOf(certificate.algorithm)?.leaf ?? 'ecdsa-p256';
 }

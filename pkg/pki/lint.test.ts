@@ -155,10 +155,10 @@ describe('linting a CA', () => {
     const signingAlgorithm = { name: 'RSASSA-PKCS1-v1_5' };
 
     expect(await problemsOf({ keys: await rsa(1024, 'SHA-256'), signingAlgorithm })).toEqual([
-      'algorithm: the new etcd CA has a key of algorithm other:rsa-1024; allowed: ed25519, ecdsa-p256, ecdsa-p384, ecdsa-p521, rsa-2048, rsa-3072, rsa-4096',
+      'algorithm: the new etcd CA has a key of algorithm other:rsa-1024; allowed: ed25519, ecdsa-p256, ecdsa-p384, ecdsa-p521, rsa-2048, rsa-3072, rsa-4096, ml-dsa-44, ml-dsa-65, ml-dsa-87',
     ]);
     expect(await problemsOf({ keys: await rsa(2048, 'SHA-1'), signingAlgorithm })).toEqual([
-      'algorithm: the new etcd CA is signed with algorithm 1.2.840.113549.1.1.5, which Talos cannot issue certificates with; allowed: Ed25519, ECDSA with SHA-256, ECDSA with SHA-384, ECDSA with SHA-512, RSA with SHA-256, RSA with SHA-384, RSA with SHA-512',
+      'algorithm: the new etcd CA is signed with algorithm 1.2.840.113549.1.1.5, which Talos cannot issue certificates with; allowed: Ed25519, ECDSA with SHA-256, ECDSA with SHA-384, ECDSA with SHA-512, RSA with SHA-256, RSA with SHA-384, RSA with SHA-512, ML-DSA-44, ML-DSA-65, ML-DSA-87',
     ]);
     expect(await problemsOf({ keys: await rsa(2048, 'SHA-256'), signingAlgorithm })).toEqual([]);
   });

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import type { Certificate, CertificateAndKey } from './certificate.ts';
+import { KEY_ALGORITHMS, KEY_TYPES, type KeyAlgorithm, keyTypeOf } from './key-types.ts';
 import { keyFits } from './private-key.ts';
 import { EXTENDED_KEY_USAGES, EXTENSIONS, readX509, type X509Fields } from './x509-fields.ts';
 
@@ -44,16 +45,10 @@ export interface LintCaOptions {
   readonly allowIntermediate?: boolean;
 }
 
-/** The signature algorithms that a CA may have for Talos to issue with it (siderolabs/crypto, x509/keypair.go). */
-const SIGNATURES: Readonly<Record<string, string>> = {
-  '1.3.101.112': 'Ed25519',
-  '1.2.840.10045.4.3.2': 'ECDSA with SHA-256',
-  '1.2.840.10045.4.3.3': 'ECDSA with SHA-384',
-  '1.2.840.10045.4.3.4': 'ECDSA with SHA-512',
-  '1.2.840.113549.1.1.11': 'RSA with SHA-256',
-  '1.2.840.113549.1.1.12': 'RSA with SHA-384',
-  '1.2.840.113549.1.1.13': 'RSA with SHA-512',
-};
+/** The signature algorithms that a CA may have for Talos to issue with it. */
+const SIGNATURES: Readonly<Record<string, string>> = Object.fromEntries(
+  KEY_ALGORITHMS.flatMap((algorithm) => Object.entries(KEY_TYPES[algorithm].signatures)),
+);
 
 /** Extensions that every verifier in a cluster knows; any other one must not be critical. */
 const KNOWN_EXTENSIONS = new Set<string>(Object.values(EXTENSIONS));
@@ -153,7 +148,7 @@ function checkExtendedKeyUsage({ fields }: Subject): string | undefined {
 }
 
 function checkAlgorithm({ certificate, fields, options }: Subject): string | undefined {
-  const allowed: readonly string[] = options.algorithms ?? DEFAULT_ALGORITHMS;
+  const allowed: readonly string[] = options.algorithms ?? KEY_ALGORITHMS;
   if (!allowed.includes(certificate.algorithm)) {
     return `has a key of algorithm ${certificate.algorithm}; allowed: ${allowed.join(', ')}`;
   }
@@ -175,7 +170,7 @@ export function hasNameConstraints(certificate: Certificate): boolean {
 
 /** The type of a certificate's key without its size or curve, such as `ed25519`, `ecdsa` or `rsa`. */
 export function keyFamily({ algorithm }: Certificate): string {
-  return algorithm.replace(/^other:/, '').replace(/-.*/, '');
+  return keyTypeOf(algorithm)?.family.toLowerCase() ?? algorithm.replace(/^other:/, '').replace(/-.*/, '');
 }
 
 /**
@@ -184,7 +179,8 @@ export function keyFamily({ algorithm }: Certificate): string {
  */
 function checkIssuerAlgorithm({ certificate, fields }: Subject): string | undefined {
   const signature = SIGNATURES[fields.signatureAlgorithm];
-  if (signature === undefined || signature.toLowerCase().startsWith(keyFamily(certificate))) return undefined;
+  const own = keyTypeOf(certificate.algorithm)?.signatures;
+  if (signature === undefined || own === undefined || fields.signatureAlgorithm in own) return undefined;
   return `has an ${certificate.algorithm} key and is signed with ${signature}; Talos needs an intermediate and its issuer to have the same key type`;
 }
 
@@ -221,16 +217,6 @@ function checkCriticalExtensions({ fields }: Subject): string | undefined {
   if (strange.length === 0) return undefined;
   return `has critical extensions that not every verifier knows: ${strange.map(({ oid }) => oid).join(', ')}`;
 }
-
-const DEFAULT_ALGORITHMS: readonly KeyAlgorithm[] = [
-  'ed25519',
-  'ecdsa-p256',
-  'ecdsa-p384',
-  'ecdsa-p521',
-  'rsa-2048',
-  'rsa-3072',
-  'rsa-4096',
-];
 
 function list(items: readonly string[]): string {
   return items.length === 0 ? 'none' : items.join(', ');

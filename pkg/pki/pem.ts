@@ -24,8 +24,10 @@ export interface PemScan {
   readonly problems: readonly PemProblem[];
 }
 
-const BEGIN = /^-----BEGIN ([A-Z0-9][A-Z0-9 ]*)-----$/;
-const END = /^-----END ([A-Z0-9][A-Z0-9 ]*)-----$/;
+/** Printable characters, with single hyphens or spaces between them (RFC 7468, section 3). */
+const LABEL = '([!-,.-~](?:[- ]?[!-,.-~])*)';
+const BEGIN = new RegExp(`^-----BEGIN ${LABEL}-----$`);
+const END = new RegExp(`^-----END ${LABEL}-----$`);
 /** Matches the lines that follow a PEM block's BEGIN line: a base64 line or the END line. */
 const BODY_OR_END = /^(?:[A-Za-z0-9+/]+={0,2}|-----END .*)$/;
 /** A line of this many base64 characters and nothing else is the body of a block that lost its marker. */

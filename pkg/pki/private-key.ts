@@ -1,25 +1,28 @@
 import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
-import {
-  algorithmOf,
-  type Certificate,
-  type CertificateAlgorithm,
-  type Fingerprint,
-  type KeyAlgorithm,
-  sha256,
-} from './certificate.ts';
+import { type Certificate, type Fingerprint, sha256 } from './certificate.ts';
 import { childrenOf, readDer } from './der.ts';
 import { PkiError } from './errors.ts';
+import {
+  algorithmOf,
+  type CertificateAlgorithm,
+  KEY_ALGORITHMS,
+  KEY_TYPES,
+  type KeyAlgorithm,
+  type KeyForm,
+  type KeyType,
+} from './key-types.ts';
+import { isMlDsa, isMlDsaLabel, mlDsaFormProblem, mlDsaIn, requireMlDsa, withSeedOnly } from './ml-dsa.ts';
 import { parsePem, writePemBlock } from './pem.ts';
 import { type PrivateKeyPem, Secret } from './secret.ts';
 
+/** The label and form that hold a key of any algorithm. */
+const GENERIC: KeyType['pem'] = { label: 'PRIVATE KEY', form: 'pkcs8' };
+
 /** The DER form inside each private key label that Talos reads (siderolabs/crypto, x509/key.go). */
-const FORMS: Readonly<Record<string, { readonly form: 'pkcs8' | 'sec1' | 'pkcs1'; readonly algorithms: RegExp }>> = {
-  'ED25519 PRIVATE KEY': { form: 'pkcs8', algorithms: /^ed25519$/ },
-  'EC PRIVATE KEY': { form: 'sec1', algorithms: /^(?:ecdsa-|other:)/ },
-  'RSA PRIVATE KEY': { form: 'pkcs1', algorithms: /^(?:rsa-|other:rsa)/ },
-  'PRIVATE KEY': { form: 'pkcs8', algorithms: /./ },
-};
+const FORMS: ReadonlyMap<string, KeyForm> = new Map(
+  [...KEY_ALGORITHMS.map((algorithm) => KEY_TYPES[algorithm].pem), GENERIC].map(({ label, form }) => [label, form]),
+);
 
 const generate = promisify(generateKeyPair);
 
@@ -69,8 +72,7 @@ export function keyObjectOf(key: PrivateKeyPem): KeyObject {
 export function toPkcs8(key: PrivateKeyPem): PrivateKeyPem {
   const known = pkcs8.get(key);
   if (known !== undefined) return known;
-  const der = keyObjectOf(key).export({ type: 'pkcs8', format: 'der' });
-  const written = Secret.of('private-key', writePemBlock('PRIVATE KEY', der));
+  const written = write(keyObjectOf(key), GENERIC);
   pkcs8.set(key, written);
   return written;
 }
@@ -78,20 +80,36 @@ export function toPkcs8(key: PrivateKeyPem): PrivateKeyPem {
 /** Caches the PKCS#8 form of each key for the key's lifetime, because every TLS connection needs that form. */
 const pkcs8 = new WeakMap<PrivateKeyPem, PrivateKeyPem>();
 
-/** Writes a key under Talos's own label: PKCS#8, SEC1 or PKCS#1, by its algorithm. */
-export function writePrivateKey(key: KeyObject): PrivateKeyPem {
-  const [label, type] = writtenForm(key);
-  return Secret.of('private-key', writePemBlock(label, key.export({ type, format: 'der' })));
+/**
+ * Writes a key under Talos's own label: PKCS#8, SEC1 or PKCS#1, by its algorithm.
+ *
+ * @param replaced the key that this one replaces. An ML-DSA key takes its label, because the cluster runs on that key,
+ *   which is the only proof of what its Talos reads.
+ */
+export function writePrivateKey(key: KeyObject, replaced?: PrivateKeyPem): PrivateKeyPem {
+  const algorithm = algorithmOf(key);
+  const copies = replaced !== undefined && isMlDsa(algorithm) && keyAlgorithm(replaced) === algorithm;
+  return write(key, copies ? { ...GENERIC, label: keyLabel(replaced) } : writtenForm(key));
+}
+
+function write(key: KeyObject, { label, form }: KeyType['pem']): PrivateKeyPem {
+  const der = key.export({ type: form, format: 'der' });
+  return Secret.of('private-key', writePemBlock(label, isMlDsa(algorithmOf(key)) ? withSeedOnly(der) : der));
+}
+
+/** The PEM label of a key, such as `EC PRIVATE KEY`; safe to print. */
+export function keyLabel(key: PrivateKeyPem): string {
+  return parsePem(key.expose()).at(-1)?.label ?? '';
 }
 
 /**
  * Creates a key. RSA takes about a second for 4096 bits; it runs off the main thread.
  */
 export async function generatePrivateKey(algorithm: KeyAlgorithm): Promise<KeyObject> {
-  const [family, size = ''] = algorithm.split('-');
-  if (family === 'ed25519') return (await generate('ed25519')).privateKey;
-  if (family === 'rsa') return (await generate('rsa', { modulusLength: Number(size) })).privateKey;
-  return (await generate('ec', { namedCurve: size.toUpperCase().replace('P', 'P-') })).privateKey;
+  if (isMlDsa(algorithm)) requireMlDsa(algorithm);
+  const { type, ...options } = KEY_TYPES[algorithm].node;
+  // Node.js has one overload for each type, and none for their union.
+  return (await generate(type as 'ed25519', options)).privateKey;
 }
 
 /** The algorithm of a private key. */
@@ -121,49 +139,48 @@ export function keyFits(certificate: Certificate, key: PrivateKeyPem): boolean {
 }
 
 function decodeBlock(label: string, bytes: Uint8Array, where?: string): KeyObject {
-  const form = FORMS[label];
+  const mlDsa = mlDsaIn(bytes);
+  const isGeneric = label === GENERIC.label || (mlDsa !== undefined && isMlDsaLabel(label, mlDsa));
+  const form = isGeneric ? GENERIC.form : FORMS.get(label);
   if (label === 'ENCRYPTED PRIVATE KEY') {
     throw new PkiError('invalid-key', 'the private key is encrypted: decrypt it first (openssl pkey -in …)', { where });
   }
+  if (mlDsa !== undefined) {
+    const problem = isGeneric
+      ? mlDsaFormProblem(bytes, mlDsa)
+      : `the ${label} block holds a key of another algorithm: ${mlDsa}`;
+    if (problem !== undefined) throw new PkiError('invalid-key', problem, { where });
+    requireMlDsa(mlDsa, where);
+  }
   if (form === undefined) {
-    const known = Object.keys(FORMS).join(', ');
+    const known = [...FORMS.keys()].join(', ');
     throw new PkiError('invalid-key', `expected a private key (${known}), found ${label}`, { where });
   }
   let key: KeyObject;
   try {
     // OpenSSL accepts any encoding under any label. Go, and therefore Talos, requires the one that the label names.
-    if (formOf(bytes) !== form.form) throw new RangeError('another form');
-    key = createPrivateKey({ key: Buffer.from(bytes), format: 'der', type: form.form });
+    if (formOf(bytes) !== form) throw new RangeError('another form');
+    key = createPrivateKey({ key: Buffer.from(bytes), format: 'der', type: form });
   } catch {
     // Omit the cause, because the library's message could quote the key.
-    throw new PkiError('invalid-key', `the ${label} block holds no ${form.form.toUpperCase()} private key`, { where });
+    throw new PkiError('invalid-key', `the ${label} block holds no ${form.toUpperCase()} private key`, { where });
   }
-  const algorithm = algorithmOf(key);
-  if (!form.algorithms.test(algorithm)) {
-    throw new PkiError('invalid-key', `the ${label} block holds a key of another algorithm: ${algorithm}`, { where });
+  if (!isGeneric && writtenForm(key).label !== label) {
+    const message = `the ${label} block holds a key of another algorithm: ${algorithmOf(key)}`;
+    throw new PkiError('invalid-key', message, { where });
   }
   return key;
 }
 
 /** Tells the three forms apart by what follows the version: an algorithm, an octet string or the modulus. */
-function formOf(bytes: Uint8Array): 'pkcs8' | 'sec1' | 'pkcs1' | undefined {
+function formOf(bytes: Uint8Array): KeyForm | undefined {
   const outer = readDer(bytes);
   if (outer.length !== 1) return undefined;
   const tag = childrenOf(outer[0])[1]?.tag;
   return tag === 0x30 ? 'pkcs8' : tag === 0x04 ? 'sec1' : tag === 0x02 ? 'pkcs1' : undefined;
 }
 
-function writtenForm(
-  key: KeyObject,
-): ['ED25519 PRIVATE KEY' | 'PRIVATE KEY', 'pkcs8'] | ['EC PRIVATE KEY', 'sec1'] | ['RSA PRIVATE KEY', 'pkcs1'] {
-  switch (key.asymmetricKeyType) {
-    case 'ed25519':
-      return ['ED25519 PRIVATE KEY', 'pkcs8'];
-    case 'ec':
-      return ['EC PRIVATE KEY', 'sec1'];
-    case 'rsa':
-      return ['RSA PRIVATE KEY', 'pkcs1'];
-    default:
-      return ['PRIVATE KEY', 'pkcs8'];
-  }
+/** Goes by the family, so that a key of an unusual size or curve has a form too. */
+function writtenForm({ asymmetricKeyType }: KeyObject): KeyType['pem'] {
+  return Object.values(KEY_TYPES).find(({ node }) => node.type === asymmetricKeyType)?.pem ?? GENERIC;
 }

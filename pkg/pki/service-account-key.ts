@@ -1,6 +1,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { type Fingerprint, type KeyAlgorithm, sha256 } from './certificate.ts';
+import { type Fingerprint, sha256 } from './certificate.ts';
 import { PkiError } from './errors.ts';
+import { type KeyAlgorithm, keyTypeOf } from './key-types.ts';
 import { parsePem, writePemBlock } from './pem.ts';
 import { generatePrivateKey, keyAlgorithm, keyObjectOf, parsePrivateKey, writePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
@@ -25,16 +26,13 @@ export interface PublicKey {
 
 const PUBLIC_LABELS = new Set(['PUBLIC KEY', 'EC PUBLIC KEY', 'ED25519 PUBLIC KEY']);
 
-/** The algorithms that kube-apiserver signs tokens with. */
-const TOKEN_ALGORITHMS = /^(?:rsa|ecdsa)-/;
-
 /** Creates a service-account key pair. The default is RSA 4096, as in configs for Talos versions after 1.6. */
 export async function createServiceAccountKey(
-  options: { readonly algorithm?: Exclude<KeyAlgorithm, 'ed25519'> } = {},
+  options: { readonly algorithm?: KeyAlgorithm } = {},
 ): Promise<ServiceAccountKey> {
   const key = writePrivateKey(await generatePrivateKey(options.algorithm ?? 'rsa-4096'));
   await confirmRsa({ key });
-  return serviceAccountKey(key);
+  return parseServiceAccountKey(key);
 }
 
 /**
@@ -46,7 +44,7 @@ export async function createServiceAccountKey(
 export function parseServiceAccountKey(pem: string | Secret, where?: string): ServiceAccountKey {
   const privateKey = parsePrivateKey(pem, where);
   const algorithm = keyAlgorithm(privateKey);
-  if (!TOKEN_ALGORITHMS.test(algorithm)) {
+  if (!keyTypeOf(algorithm)?.serviceAccount) {
     const message = `service-account tokens are signed with RSA (2048, 3072 or 4096 bits) or ECDSA keys, found ${algorithm}`;
     throw new PkiError('invalid-key', message, { where });
   }

@@ -20,7 +20,7 @@ describe('signing a certificate', () => {
 
     await expect(signCertificate(template, { subject: issuer, issuer, digest: 'SHA-256' })).rejects.toMatchObject({
       kind: 'unsupported',
-      message: `a CA with an ${algorithm} key cannot sign: use Ed25519, ECDSA or RSA`,
+      message: `a CA with an ${algorithm} key cannot sign: use Ed25519, ECDSA, RSA or ML-DSA`,
     });
   });
 });

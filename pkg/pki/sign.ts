@@ -1,6 +1,7 @@
-import { createPublicKey, type KeyObject, webcrypto } from 'node:crypto';
-import { algorithmOf, type Certificate, certificateFromDer } from './certificate.ts';
+import { createPublicKey, getRandomValues, type KeyObject, sign } from 'node:crypto';
+import { type Certificate, certificateFromDer } from './certificate.ts';
 import { PkiError } from './errors.ts';
+import { algorithmOf, type Digest, KEY_FAMILIES, type KeyType, keyTypeOf } from './key-types.ts';
 import { EXTENDED_KEY_USAGES, KEY_USAGES, type KeyUsageName } from './x509-fields.ts';
 
 /** The attributes of a Name that Talos's certificates carry; each list is one RDN, as Go writes it. */
@@ -31,8 +32,8 @@ export interface SigningKeys {
   /** The subject's private (or public) key; only its public half is written. */
   readonly subject: KeyObject;
   readonly issuer: KeyObject;
-  /** The signature's digest for ECDSA; Ed25519 has its own, RSA always takes SHA-512 as Talos does. */
-  readonly digest: 'SHA-256' | 'SHA-384' | 'SHA-512';
+  /** Replaces the digest of an ECDSA issuer's curve. */
+  readonly digest?: Digest;
 }
 
 /**
@@ -43,18 +44,25 @@ export interface SigningKeys {
 export async function signCertificate(template: CertificateTemplate, keys: SigningKeys): Promise<Certificate> {
   const algorithm = signingAlgorithm(keys);
   const x509 = await loadX509();
-  const pkcs8 = keys.issuer.export({ type: 'pkcs8', format: 'der' });
-  const signed = await x509.X509CertificateGenerator.create({
-    subject: nameOf(x509, template.subject),
-    issuer: nameOf(x509, template.issuer),
-    serialNumber: hex(template.serial),
-    notBefore: wholeSeconds(template.notBefore),
-    notAfter: wholeSeconds(template.notAfter),
-    publicKey: publicKeyInfo(keys.subject),
-    signingKey: await webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']),
-    signingAlgorithm: algorithm,
-    extensions: extensionsOf(x509, template),
-  });
+  // The library signs through WebCrypto, where Node.js prints a warning for ML-DSA. So it gets a signer of our own.
+  const subtle = {
+    sign: async (_algorithm: unknown, key: KeyObject, data: ArrayBuffer): Promise<Uint8Array> =>
+      sign(algorithm.hash, new Uint8Array(data), { key, dsaEncoding: 'ieee-p1363' }),
+  };
+  const signed = await x509.X509CertificateGenerator.create(
+    {
+      subject: nameOf(x509, template.subject),
+      issuer: nameOf(x509, template.issuer),
+      serialNumber: hex(template.serial),
+      notBefore: wholeSeconds(template.notBefore),
+      notAfter: wholeSeconds(template.notAfter),
+      publicKey: publicKeyInfo(keys.subject),
+      signingKey: keys.issuer as never,
+      signingAlgorithm: algorithm,
+      extensions: extensionsOf(x509, template),
+    },
+    { subtle, getRandomValues } as never,
+  );
   return certificateFromDer(new Uint8Array(signed.rawData));
 }
 
@@ -104,14 +112,13 @@ function inDerOrder(values: readonly string[]): string[] {
   return [...values].sort((a, b) => Buffer.compare(encoded(a), encoded(b)));
 }
 
-function signingAlgorithm(keys: SigningKeys) {
-  const algorithm = algorithmOf(keys.issuer);
-  if (algorithm === 'ed25519') return { name: 'Ed25519' };
-  if (algorithm.startsWith('rsa-')) return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-512' };
-  if (algorithm.startsWith('ecdsa-p')) {
-    return { name: 'ECDSA', namedCurve: algorithm.replace('ecdsa-p', 'P-'), hash: keys.digest };
+function signingAlgorithm({ issuer, digest }: SigningKeys): KeyType['x509'] {
+  const algorithm = algorithmOf(issuer);
+  const type = keyTypeOf(algorithm);
+  if (type === undefined) {
+    throw new PkiError('unsupported', `a CA with an ${algorithm} key cannot sign: use ${KEY_FAMILIES}`);
   }
-  throw new PkiError('unsupported', `a CA with an ${algorithm} key cannot sign: use Ed25519, ECDSA or RSA`);
+  return type.family === 'ECDSA' && digest !== undefined ? { ...type.x509, hash: digest } : type.x509;
 }
 
 function publicKeyInfo(key: KeyObject): Uint8Array<ArrayBuffer> {

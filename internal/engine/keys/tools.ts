@@ -13,6 +13,7 @@ import {
   createServiceAccountKey,
   type EncryptionKey,
   keyAlgorithm,
+  keyTypeOf,
   type ServiceAccountKey,
 } from '../../../pkg/pki/index.ts';
 import { TALOS_KEY_NAME } from '../../rotation/keys/key-name.ts';
@@ -50,9 +51,7 @@ export function toolsFor(source: SecretsBundle | undefined, tools: KeyTools = KE
 
 /** Generates a service-account key with the old key's algorithm, because an external verifier may support no other. */
 function successorOf({ privateKey }: ServiceAccountKey): Promise<ServiceAccountKey> {
-  const algorithm = keyAlgorithm(privateKey);
-  const same = (['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521'] as const).find((each) => each === algorithm);
-  return createServiceAccountKey({ algorithm: same ?? 'rsa-4096' });
+  return createServiceAccountKey({ algorithm: keyTypeOf(keyAlgorithm(privateKey))?.serviceAccount ?? 'rsa-4096' });
 }
 
 function configKeysOf(text: string, where: string): ConfigKeys {
