@@ -44,6 +44,11 @@ export interface IchorOptions {
 /** Progress lines start with the time of day. */
 const PROGRESS = /^\d\d:\d\d:\d\d /;
 
+/** Whether the output has a progress line, which shows that the process has begun to run or follow a rotation. */
+export function hasProgress(output: string): boolean {
+  return output.split('\n').some((line) => PROGRESS.test(line));
+}
+
 /** Ctrl-C reaches the child too, which gets this long to finish its step. A signal to this process alone does not. */
 const STOP_AFTER_MS = 5_000;
 

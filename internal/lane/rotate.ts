@@ -6,7 +6,7 @@ import { type IchorRun, lastLine } from './ichor.ts';
 import type { LaneContext } from './model.ts';
 import type { Machine } from './readings.ts';
 import type { Watched } from './tally.ts';
-import { watchCluster } from './watch.ts';
+import { whileWatching } from './watch.ts';
 
 /** A finished rotation, and what was observed while it ran. */
 export interface Rotated {
@@ -34,15 +34,16 @@ export async function rotate(
   during: (run: IchorRun, seen: number) => Promise<void> = async () => undefined,
 ): Promise<Rotated> {
   const seen = (await context.audit()).length;
-  const watch = watchCluster(context);
-  const run = context.ichor.start(args);
-  try {
-    await during(run, seen);
-  } finally {
-    await run.ended.catch(() => undefined);
-  }
-  const { code, output } = await run.ended;
-  const watched = await watch.stop();
+  const { result, watched } = await whileWatching(context, async () => {
+    const run = context.ichor.start(args);
+    try {
+      await during(run, seen);
+    } finally {
+      await run.ended.catch(() => undefined);
+    }
+    return run.ended;
+  });
+  const { code, output } = result;
   return { code, output, trail: (await context.audit()).slice(seen), watched };
 }
 
@@ -65,6 +66,11 @@ export async function checkEnd(context: LaneContext, checks: Checks, rotated: Ro
 /** Whether an audit entry records that the named action, such as `reboot`, was requested successfully. */
 export function isSent(line: AuditLine, effect: string): boolean {
   return line.effect === effect && line.phase === 'after' && line.outcome === 'ok';
+}
+
+/** Whether the audit log shows that a node got the config of a stage. It stands in for a state that no poll saw. */
+export function wasApplied({ trail }: Pick<Rotated, 'trail'>, stage: string, machine: string): boolean {
+  return trail.some((line) => line.stage === stage && line.machine === machine && line.effect === 'apply-config');
 }
 
 /** How long a cluster may take to become healthy after the last change, in ms. */

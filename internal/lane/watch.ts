@@ -2,29 +2,30 @@ import type { Clock } from '../../pkg/clock/index.ts';
 import type { Machine, Readings } from './readings.ts';
 import { createTally, type Tally, type Watched } from './tally.ts';
 
-/** A running watch of the cluster. */
-export interface Watch {
-  /** Takes a final observation and stops. */
-  stop(): Promise<Watched>;
-}
-
 /** The options for watching a cluster. */
 export interface WatchOptions {
   readonly machines: readonly Machine[];
   readonly readings: Readings;
   readonly clock: Clock;
-  /** Ends the watch, even if its step never stops it. */
+  /** Ends the watch before the work has ended. */
   readonly interrupted?: AbortSignal | undefined;
   /** The interval between observations, in ms. Defaults to 1,000. */
   readonly everyMs?: number;
 }
 
-/** Polls the cluster, reading everything concurrently each time. Values that cannot be read are not counted. */
-export function watchCluster(options: WatchOptions): Watch {
+/**
+ * Polls the cluster while `work` runs, reading everything concurrently each time. One observation ends before the work
+ * begins, and one begins after it has ended. Values that cannot be read are not counted.
+ */
+export async function whileWatching<T>(
+  options: WatchOptions,
+  work: () => Promise<T>,
+): Promise<{ readonly result: T; readonly watched: Watched }> {
   const { clock, everyMs = 1_000 } = options;
   const planes = options.machines.filter((machine) => machine.role === 'controlplane');
   const tally = createTally(planes.map((machine) => machine.name));
   const stopping = new AbortController();
+  await look(options, planes, tally);
   const loop = (async () => {
     while (options.interrupted?.aborted !== true) {
       const isLast = stopping.signal.aborted;
@@ -35,13 +36,14 @@ export function watchCluster(options: WatchOptions): Watch {
       await clock.sleep(Math.max(0, everyMs - (clock.monotonic() - begun)), stopping.signal).catch(() => undefined);
     }
   })();
-  return {
-    async stop() {
-      stopping.abort();
-      await loop;
-      return tally.watched();
-    },
-  };
+  let result: T;
+  try {
+    result = await work();
+  } finally {
+    stopping.abort();
+    await loop;
+  }
+  return { result, watched: tally.watched() };
 }
 
 async function look(options: WatchOptions, planes: readonly Machine[], tally: Tally): Promise<void> {
@@ -58,12 +60,14 @@ async function look(options: WatchOptions, planes: readonly Machine[], tally: Ta
       machines.map(async (machine) => [machine.name, await attempt(() => readings.bootId(machine))] as const),
     ),
     Promise.all(
-      planes.map(async (machine) => ({
-        name: machine.name,
-        members: await attempt(() => readings.etcdMembers(machine)),
-        trust: await attempt(() => readings.etcdTrustFile(machine)),
-        ready: (await attempt(() => readings.apiServerReady(machine))) === true,
-      })),
+      planes.map(async (machine) => {
+        const [members, trust, ready] = await Promise.all([
+          attempt(() => readings.etcdMembers(machine)),
+          attempt(() => readings.etcdTrustFile(machine)),
+          attempt(() => readings.apiServerReady(machine)),
+        ]);
+        return { name: machine.name, members, trust, ready: ready === true };
+      }),
     ),
   ]);
   tally.add({ at: clock.monotonic(), nodes, headers, extensions, metrics, boots, perPlane });

@@ -222,7 +222,7 @@ export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun, reboots =
 }
 
 /** Cordons, reboots and uncordons one control plane. Each state is observed at least once. */
-export async function rebootWell(world: LaneWorld, run: ScriptRun, stage: string, machine: string): Promise<void> {
+async function rebootWell(world: LaneWorld, run: ScriptRun, stage: string, machine: string): Promise<void> {
   await world.effect({ stage, effect: 'cordon', machine }, () => {
     world.cordoned.push(machine);
   });

@@ -78,6 +78,10 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
     ask: ask && ((question) => ask.confirm(`${heading}: ${question}`)),
     say: (line) => output.say(line),
     onProgress: createRelay(output),
+  }).catch(async (error: unknown) => {
+    // The first error is the one to report.
+    await adviseOnUnfinished(invocation, target).catch(() => undefined);
+    throw error;
   });
   await output.result({ ...report, files }, resultText(report, files));
   for (const line of section('Next steps:', await nextSteps(invocation, target, earlier))) output.say(line);

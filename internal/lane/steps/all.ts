@@ -11,6 +11,9 @@ import { checkEnd, rebootArgs, rotate, rotateArgs } from '../rotate.ts';
 import { checkRoll, checkTrustFiles } from './etcd.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
+/** The exit code of an abort that finds no operation in progress. */
+const NONE_IN_PROGRESS = 9;
+
 /** Rotates all secrets as after a leak, tries to abort past the point of no return, and then exports the bundle. */
 export const all: Step = {
   id: 'all',
@@ -33,16 +36,14 @@ export const all: Step = {
           stage === 'Dropping' && phase === 'after';
         const line = await untilAudit({ audit, clock, seen, fits: isDropping, over: () => run.isOver() });
         if (line === undefined) return;
-        const refused = await ichor.run(['operation', 'delete', '--yes']);
-        checks.that(
-          'a deletion in Dropping is refused',
-          refused.code === 4,
-          `exit code ${refused.code}: ${lastLine(refused.output)}`,
-        );
+        // Unlike `operation delete`, this never takes a rotation that has completed meanwhile.
+        const { code, output } = await ichor.run(['operation', 'abort', '--yes']);
+        if (code === NONE_IN_PROGRESS) checks.figure('abort in Dropping', 'not tried: the rotation completed first');
+        else checks.that('an abort in Dropping is refused', code === 4, `exit code ${code}: ${lastLine(output)}`);
       },
     );
     checkRoll(context, checks, rotated);
-    checkTrustFiles(context, checks, rotated.watched);
+    checkTrustFiles(context, checks, rotated);
     await checkEnd(context, checks, rotated);
     const headers = await context.readings.requestHeaderCas();
     checks.that('requestheader-client-ca-file holds one CA', headers.length === 1, `${headers.length}`);

@@ -2,9 +2,8 @@ import { messageOf } from '../../../pkg/errors/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { Checks } from '../checks.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, isSent, planesOf, type Rotated, rebootArgs, rotate, rotateArgs } from '../rotate.ts';
+import { checkEnd, isSent, planesOf, type Rotated, rebootArgs, rotate, rotateArgs, wasApplied } from '../rotate.ts';
 import { collectSnapshot, openSnapshot } from '../snapshot.ts';
-import type { Watched } from '../tally.ts';
 
 /**
  * Rotates only the etcd CA. There must be no hand-off, control planes must reboot one at a time, and each `ca.crt` must
@@ -24,7 +23,7 @@ export const etcd: Step = {
       stagesOf(rotated),
     );
     checkRoll(context, checks, rotated);
-    checkTrustFiles(context, checks, rotated.watched);
+    checkTrustFiles(context, checks, rotated);
     await checkEnd(context, checks, rotated);
     for (const machine of planesOf(context)) {
       checks.that(
@@ -57,9 +56,10 @@ export function checkRoll(context: LaneContext, checks: Checks, { watched, trail
   for (const { name } of planesOf(context)) {
     const asked = trail.filter((line) => line.machine === name && isSent(line, 'reboot')).length;
     const seen = watched.boots[name] ?? 0;
+    // Two reboots between two polls look like one.
     checks.that(
-      `${name} rebooted exactly as often as requested, ${isSparing ? 'at most' : 'two or'} three times`,
-      seen === asked && (isSparing || asked >= 2) && asked <= 3,
+      `${name} rebooted only as requested, ${isSparing ? 'at most' : 'two or'} three times`,
+      seen <= asked && seen >= Math.min(asked, 1) && (isSparing || asked >= 2) && asked <= 3,
       `${asked} requested, ${seen} observed`,
     );
   }
@@ -72,12 +72,22 @@ export function checkRoll(context: LaneContext, checks: Checks, { watched, trail
   checks.that('no worker rebooted', rebooted.length === 0, rebooted.join(', ') || `${workers.length} workers, none`);
 }
 
-/** Checks that each control plane's etcd `ca.crt` held [old], [old, new], [new, old] and [new], in that order. */
-export function checkTrustFiles(context: LaneContext, checks: Checks, { trustFiles }: Watched): void {
+/**
+ * Checks that each control plane's etcd `ca.crt` held [old], [old, new], [new, old] and [new], in that order. A state
+ * in between can pass between two polls, and then the audit log must show its config.
+ */
+export function checkTrustFiles(context: LaneContext, checks: Checks, rotated: Rotated): void {
   for (const { name } of planesOf(context)) {
-    const found = trustFiles[name] ?? [];
+    const found = rotated.watched.trustFiles[name] ?? [];
     const [old = '', incoming = ''] = [found[0]?.[0], found.at(-1)?.[0]];
-    const wanted = [[old], [old, incoming], [incoming, old], [incoming]];
+    const between = Object.entries({ Accepting: [old, incoming], Issuing: [incoming, old] }).flatMap(
+      ([stage, held]) => {
+        if (found.some((each) => each.join() === held.join()) || !wasApplied(rotated, stage, name)) return [held];
+        checks.figure(`ca.crt of ${name} in ${stage}`, 'not observed; the audit log shows its config');
+        return [];
+      },
+    );
+    const wanted = [[old], ...between, [incoming]];
     checks.that(
       `ca.crt of ${name} holds the old CA, then old and new, then new and old, then only the new one`,
       JSON.stringify(found) === JSON.stringify(wanted) && old !== incoming,

@@ -1,89 +1,136 @@
 import { type AuditLine, untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
-import { type IchorRun, lastLine } from '../ichor.ts';
+import { hasProgress, type IchorRun, lastLine } from '../ichor.ts';
 import { type LaneContext, NotDone, type Step } from '../model.ts';
 import { checkNoneUnderWay } from '../operations.ts';
-import { checkWhole, isSent, planesOf, rotateArgs } from '../rotate.ts';
+import { checkWhole, isSent, planesOf } from '../rotate.ts';
 import type { Watched } from '../tally.ts';
-import { watchCluster } from '../watch.ts';
+import { whileWatching } from '../watch.ts';
+
+/**
+ * The Talos CA adds a hand-off, which nobody completes without `--follow`. So the rotation stops before its point of no
+ * return, however late this step acts. `--drain always` cordons a single node too, whose uncordon the step waits for.
+ */
+const ROTATE = ['cluster', 'rotate', '--only', 'etcd,talos', '--yes', '--drain', 'always'];
 
 /**
  * Kills ichor just after it records a reboot and again during the reboot, then aborts before the point of no return.
  */
 export const interrupted: Step = {
   id: 'interrupted',
-  title: 'Kill ichor twice during the first reboot of an etcd rotation, then abort the rotation',
+  title: 'Kill ichor twice during the first reboot for a new etcd and Talos CA, then abort the rotation',
   stands: ['second list, 2'],
-  disturbs: 'reboots one or two control planes, and kills ichor with SIGKILL meanwhile',
+  disturbs: 'reboots at least one control plane, and kills ichor with SIGKILL meanwhile',
   needs: ['before'],
   async run(context, checks) {
     if (context.controller !== undefined && context.controller.kill === undefined) {
       throw new NotDone('needs --kill-controller');
     }
     const before = await trustFiles(context);
-    const watch = watchCluster(context);
-    const machine = await killTwice(context, checks);
-    checkOneAtATime(checks, await watch.stop(), machine);
+    const { result, watched } = await whileWatching(context, () => killTwice(context, checks));
+    checkOneAtATime(checks, watched, result.machine);
     await abandon(context, checks, before);
+    if (result.isMissed) throw new NotDone('the rotation reached its hand-off before ichor was killed twice');
   },
 };
 
-/** Kills ichor twice around one reboot of an etcd CA rotation. Returns the name of the rebooted control plane. */
-async function killTwice(context: LaneContext, checks: Checks): Promise<string | undefined> {
-  // With a controller, search the audit log from this fixed position after every CLI restart. The controller keeps
-  // logging while the CLI is down, so those entries would otherwise be missed.
-  const from = context.controller === undefined ? undefined : (await context.audit()).length;
-  const first = await startAndAwait(context, from, (line) => line.effect === 'reboot' && line.phase === 'before');
-  first.run.kill();
-  await context.controller?.kill?.();
-  await first.run.ended;
+/** The control plane that rebooted first, and whether a run of ichor ended by itself before its kill. */
+interface Killed {
+  readonly machine: string | undefined;
+  readonly isMissed: boolean;
+}
+
+/**
+ * Kills ichor twice around one reboot, and pauses the rotation after it. Every search of the audit log starts at a
+ * fixed position, because an earlier run or the controller may already have written the entry.
+ */
+async function killTwice(context: LaneContext, checks: Checks): Promise<Killed> {
+  const start = (await context.audit()).length;
+  const first = await runAndKill(context, (run) => entryOf(context, run, start, isReboot));
   const machine = first.line?.machine;
-  checks.that(
-    'ichor was killed just after it recorded a reboot',
-    machine !== undefined,
-    machine ?? lastLine(first.run.output()),
+  checks.that('ichor recorded a reboot before the first kill', machine !== undefined, machine ?? first.said);
+  if (machine === undefined) return { machine, isMissed: false };
+  const from = (await context.audit()).findIndex((line, index) => index >= start && isReboot(line));
+  const second = await runAndKill(context, (run) =>
+    entryOf(context, run, from, (line) => isSent(line, 'reboot') || line.effect === 'uncordon'),
   );
-  if (machine === undefined) return undefined;
-  const second = await startAndAwait(context, from, (line) => isSent(line, 'reboot') || line.effect === 'uncordon');
-  second.run.kill();
-  await context.controller?.kill?.();
-  await second.run.ended;
   checks.that(
-    'it resumed with the same node and was killed during the reboot',
+    'it resumed with the same node before the second kill',
     second.line?.machine === machine,
-    second.line === undefined ? lastLine(second.run.output()) : `${second.line.effect} ${second.line.machine}`,
+    second.line === undefined ? second.said : `${second.line.effect} ${second.line.machine}`,
   );
-  const third = await startAndAwait(context, from, (line) => line.effect === 'uncordon' && line.phase === 'after');
-  checks.that(
-    'it resumed again and uncordoned that node',
-    third.line?.machine === machine,
-    third.line === undefined ? lastLine(third.run.output()) : `uncordoned ${third.line.machine}`,
-  );
-  const paused = await context.ichor.run(['operation', 'pause']);
-  checks.that('the rotation can be paused while it runs', paused.code === 0, lastLine(paused.output));
-  third.run.kill();
-  await third.run.ended;
-  return machine;
+  const third = context.ichor.start(ROTATE);
+  try {
+    const line = await entryOf(context, third, from, ({ effect }) => effect === 'uncordon');
+    const isBack = line?.machine === machine && (await isUncordoned(context, third, machine));
+    checks.that('it resumed again and uncordoned that node', isBack, isBack ? machine : lastLine(third.output()));
+    // The pause also spares the other control planes their reboots, if it comes in time.
+    const paused = await context.ichor.run(['operation', 'pause']);
+    checks.that('the rotation can be paused', paused.code === 0, lastLine(paused.output));
+  } finally {
+    await stop(context, third);
+  }
+  return { machine, isMissed: first.isMissed || second.isMissed };
 }
 
-interface Awaited {
-  readonly run: IchorRun;
+function isReboot({ effect, phase }: AuditLine): boolean {
+  return effect === 'reboot' && phase === 'before';
+}
+
+interface Attempt {
   readonly line: AuditLine | undefined;
+  /** The last line that ichor printed. */
+  readonly said: string;
+  readonly isMissed: boolean;
 }
 
-async function startAndAwait(
+/** Starts or resumes the rotation. Kills ichor, and the controller if there is one, when `wait` ends. */
+async function runAndKill(
   context: LaneContext,
-  from: number | undefined,
-  fits: (line: AuditLine) => boolean,
-): Promise<Awaited> {
-  const seen = from ?? (await context.audit()).length;
-  // Pass --drain always, because this step waits for an uncordon and a single node is not cordoned otherwise.
-  const run = context.ichor.start([...rotateArgs(['etcd']), '--drain', 'always']);
-  const { audit, clock } = context;
-  const line = await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() });
-  if (context.interrupted?.aborted) await run.ended;
+  wait: (run: IchorRun) => Promise<AuditLine | undefined>,
+): Promise<Attempt> {
+  const run = context.ichor.start(ROTATE);
+  let line: AuditLine | undefined;
+  try {
+    line = await wait(run);
+  } finally {
+    await stop(context, run);
+  }
   context.interrupted?.throwIfAborted();
-  return { run, line };
+  await context.controller?.kill?.();
+  const { code, output } = await run.ended;
+  return { line, said: lastLine(output), isMissed: code === AT_HAND_OFF };
+}
+
+/** The exit code of a rotation that waits for its hand-off. */
+const AT_HAND_OFF = 5;
+
+/** After Ctrl-C, ichor is left to finish its step and release its node. */
+async function stop({ interrupted }: LaneContext, run: IchorRun): Promise<void> {
+  if (!interrupted?.aborted) run.kill();
+  await run.ended;
+}
+
+/** Waits for an audit entry, and for this run to have taken the rotation up, so that a kill interrupts real work. */
+function entryOf(
+  { audit, clock }: LaneContext,
+  run: IchorRun,
+  seen: number,
+  fits: (line: AuditLine) => boolean,
+): Promise<AuditLine | undefined> {
+  const counts = (line: AuditLine): boolean => fits(line) && hasProgress(run.output());
+  return untilAudit({ audit, clock, seen, fits: counts, over: () => run.isOver() });
+}
+
+/** Reads the Node, because a kill can come between an uncordon and the audit entry that confirms it. */
+async function isUncordoned({ readings, clock }: LaneContext, run: IchorRun, machine: string): Promise<boolean> {
+  for (;;) {
+    const wasOver = run.isOver();
+    const nodes = await readings.nodes().catch(() => []);
+    if (nodes.some(({ name, cordoned }) => name === machine && !cordoned)) return true;
+    if (wasOver) return false;
+    await clock.sleep(250);
+  }
 }
 
 function checkOneAtATime(checks: Checks, watched: Watched, machine: string | undefined): void {
@@ -101,23 +148,16 @@ function checkOneAtATime(checks: Checks, watched: Watched, machine: string | und
   );
 }
 
-/** Deletes a rotation that is paused in Accepting, and checks that every node is rolled back and nothing is left. */
+/** Aborts the paused rotation, and checks that every node is rolled back and nothing is left. */
 async function abandon(context: LaneContext, checks: Checks, before: Record<string, string>): Promise<void> {
   const { ichor, clock } = context;
-  const stood = await ichor.run(['operation', 'get', '-o', 'json']);
-  const deleted = await ichor.run(['operation', 'delete', '--yes']);
-  checks.that(
-    'a rotation that is paused in Accepting can be deleted',
-    deleted.code === 0 && /"stage":\s*"Accepting"/.test(stood.output),
-    lastLine(deleted.output),
-  );
+  const aborted = await ichor.run(['operation', 'abort', '--yes']);
+  checks.that('the paused rotation can be aborted', aborted.code === 0, lastLine(aborted.output));
+  // There is no rollback to wait for, and the advice on an unfinished rotation follows the report.
+  if (aborted.code !== 0) return;
   await checkNoneUnderWay(context, checks);
-  const status = await ichor.run(['cluster', 'status']);
-  checks.that(
-    'the rollback is complete (no drift, no operation)',
-    status.output.includes('no drift') && status.output.includes('no operation is in progress'),
-    `exit code ${status.code}`,
-  );
+  // The abort may have come while the next control plane was rebooting.
+  await checkWhole(context, checks);
   const deadline = clock.monotonic() + 120_000;
   let now = await trustFiles(context);
   while (JSON.stringify(now) !== JSON.stringify(before) && clock.monotonic() < deadline) {
@@ -128,7 +168,12 @@ async function abandon(context: LaneContext, checks: Checks, before: Record<stri
   for (const [name, trusted] of Object.entries(now)) {
     checks.that(`ca.crt of ${name} is restored`, trusted === before[name], trusted.slice(0, 40));
   }
-  await checkWhole(context, checks);
+  const status = await ichor.run(['cluster', 'status']);
+  checks.that(
+    'the rollback is complete (no drift, no operation)',
+    status.output.includes('no drift') && status.output.includes('no operation is in progress'),
+    `exit code ${status.code}`,
+  );
 }
 
 async function trustFiles(context: LaneContext): Promise<Record<string, string>> {

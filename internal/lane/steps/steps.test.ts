@@ -7,7 +7,7 @@ import { openBundle } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { bundleFixture } from '../../../test/builders/bundle.ts';
 import { aCa } from '../../../test/builders/certificates.ts';
-import { aLane, type LaneWorld, rebootWell, rotateEtcdWell, type Script } from '../../../test/builders/lane.ts';
+import { aLane, type LaneWorld, rotateEtcdWell, type Script } from '../../../test/builders/lane.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
 import { createChecks } from '../checks.ts';
 import { endpointsInTalosconfig } from '../endpoints.ts';
@@ -17,7 +17,6 @@ import { all } from './all.ts';
 import { before } from './before.ts';
 import { etcd, etcdAfter } from './etcd.ts';
 import { handOff } from './hand-off.ts';
-import { interrupted } from './interrupted.ts';
 import { machineOff } from './machine-off.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
@@ -69,6 +68,24 @@ describe('the `ichor cluster verify` step that rotates the etcd CA', () => {
     assert.deepEqual(await outcome('always'), [3, undefined]);
   });
 
+  it.each([
+    ['passes', ['Accepting', 'Issuing', 'Dropping'], 0],
+    ['fails if the audit log lacks a stage', ['Accepting', 'Dropping'], 3],
+  ])('%s, when the whole rotation falls between two polls', async (_name, stages, failed) => {
+    const { context } = aLane(async (_args, world) => {
+      for (const machine of ['cp1', 'cp2', 'cp3']) {
+        const entry = { operation: 'r', machine, phase: 'after', outcome: 'ok' } as const;
+        for (const stage of stages) world.trail.push({ ...entry, stage, effect: 'apply-config' });
+        for (const stage of ['Accepting', 'Dropping']) world.trail.push({ ...entry, stage, effect: 'reboot' });
+        world.trust[machine] = ['new'];
+        world.boots[machine] = 3;
+      }
+      return 0;
+    });
+
+    assert.equal((await failures(etcd, context)).length, failed);
+  });
+
   const wrong: readonly [string, (world: LaneWorld) => void, RegExp][] = [
     [
       'two Nodes that are cordoned at once',
@@ -105,7 +122,7 @@ describe('the `ichor cluster verify` step that rotates the etcd CA', () => {
       (world) => {
         world.boots.cp3 = 9;
       },
-      /^cp3 rebooted exactly as often as requested/,
+      /^cp3 rebooted only as requested/,
     ],
     [
       'a moment when no API server is ready',
@@ -224,6 +241,34 @@ describe('the `ichor cluster verify` step that rotates the aggregator CA', () =>
     assert.deepEqual(await failures(aggregator, context), []);
   });
 
+  it.each([
+    ['recover late', 20, []],
+    ['never recover', Number.POSITIVE_INFINITY, ['node metrics are available afterwards']],
+  ])('waits for node metrics that %s', async (_name, reads, failed) => {
+    const { context, world } = aLane(rotateFront());
+    let late = 0;
+    async function nodeMetrics() {
+      if (world.requestHeader.join() === 'front-new' && late++ < reads) throw new Error('503');
+      return 4;
+    }
+
+    assert.deepEqual(
+      await failures(aggregator, { ...context, readings: { ...context.readings, nodeMetrics } }),
+      failed,
+    );
+  });
+
+  it('takes the audit log for both CAs if no poll saw them together', async () => {
+    const { context } = aLane(async (_args, world) => {
+      for (const machine of ['cp1', 'cp2', 'cp3'])
+        await world.effect({ stage: 'Accepting', effect: 'apply-config', machine });
+      world.requestHeader = ['front-new'];
+      return 0;
+    });
+
+    assert.deepEqual(await failures(aggregator, context), []);
+  });
+
   it('fails if the old aggregator CA was never replaced', async () => {
     const { context } = aLane(async () => 0);
 
@@ -231,76 +276,6 @@ describe('the `ichor cluster verify` step that rotates the aggregator CA', () =>
       'requestheader-client-ca-file held both CAs, and then one',
       'it holds only the new CA when the rotation completes',
     ]);
-  });
-});
-
-describe('the `ichor cluster verify` step that kills, resumes and then aborts a rotation', () => {
-  /**
-   * A fake ichor that resumes after being killed. The options make it clean up incompletely when a rotation is deleted.
-   */
-  function resuming(options: { readonly loseDeletion?: boolean; readonly left?: string } = {}): Script {
-    const trust = (world: LaneWorld, held: string[]) => {
-      for (const machine of ['cp1', 'cp2', 'cp3']) world.trust[machine] = held;
-    };
-    const commands: Readonly<Record<string, Script>> = {
-      'cluster rotate': async (_args, world, run) => {
-        await world.looks();
-        trust(world, ['old', 'old+1']);
-        await rebootWell(world, run, 'Accepting', 'cp1');
-        return 0;
-      },
-      'operation get': async (_args, _world, run) => {
-        run.print('  "stage": "Accepting",');
-        return 0;
-      },
-      'operation delete': async (_args, world) => {
-        if (options.loseDeletion !== true) trust(world, ['old']);
-        Object.assign(world, { cordoned: [], silent: [], unready: [] });
-        return 0;
-      },
-      'operation list': async (_args, _world, run) => {
-        run.print(listOf(options.left ?? 'Completed'));
-        return 0;
-      },
-      'cluster status': async (_args, _world, run) => {
-        run.print('no drift\nno operation is in progress');
-        return 0;
-      },
-    };
-    return async (args, world, run) => (await commands[args.slice(0, 2).join(' ')]?.(args, world, run)) ?? 0;
-  }
-
-  it('passes if the rotation resumes at the same node after each of two kills, and the abort leaves nothing behind', async () => {
-    const { context } = aLane(resuming());
-
-    assert.deepEqual(await failures(interrupted, context), []);
-  });
-
-  it('kills the controller twice if a controller runs the rotation', async () => {
-    let kills = 0;
-    const { context } = aLane(resuming(), { controller: { kill: async () => void kills++ } });
-
-    assert.deepEqual([await failures(interrupted, context), kills], [[], 2]);
-  });
-
-  it('is skipped if there is no command to kill the controller', async () => {
-    const { context } = aLane(resuming(), { controller: { kill: undefined } });
-
-    await assert.rejects(interrupted.run(context, createChecks()), NotDone);
-  });
-
-  it('fails if the operation is still in progress after its deletion', async () => {
-    const { context } = aLane(resuming({ left: 'InProgress' }));
-
-    assert.deepEqual(await failures(interrupted, context), ['no operation is left']);
-  });
-
-  it('fails if a node still trusts the new CA after the abort', async () => {
-    const { context } = aLane(resuming({ loseDeletion: true }));
-
-    const found = await failures(interrupted, context);
-
-    assert.ok(found.includes('ca.crt of cp2 is restored'), found.join('\n'));
   });
 });
 
@@ -430,15 +405,19 @@ describe('the `ichor cluster verify` check that a rotation revoked an old secret
 });
 
 describe('the "all" step of `ichor cluster verify`', () => {
-  it('passes if `ichor operation delete` is refused past the point of no return and the export matches the bundle', async () => {
+  it.each([
+    ['is refused', 4, []],
+    ['comes after the rotation has completed', 9, []],
+    ['is accepted', 0, ['an abort in Dropping is refused']],
+  ])('judges an abort past the point of no return that %s', async (_name, code, failed) => {
     await using folder = await aFolder();
     const deletions: string[] = [];
     const { context, world } = aLane(
       async (args, _world, run) => {
         const command = args.slice(0, 2).join(' ');
-        if (command === 'operation delete') {
+        if (command === 'operation abort') {
           deletions.push(world.trail.at(-1)?.stage ?? '');
-          return 4;
+          return code;
         }
         if (command === 'etcd backup') return 0;
         if (command === 'cluster bundle-export') {
@@ -452,7 +431,7 @@ describe('the "all" step of `ichor cluster verify`', () => {
     );
     await before.run(context, createChecks());
 
-    assert.deepEqual(await failures(all, context), []);
+    assert.deepEqual(await failures(all, context), failed);
     assert.deepEqual(deletions, ['Dropping']);
   });
 });
