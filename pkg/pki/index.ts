@@ -38,6 +38,7 @@ export {
   pickJoinSecrets,
   type TokenProbe,
 } from './join-secrets.ts';
+export { isJwsOf, type Jws, signJws } from './jws.ts';
 export { isKeyAlgorithm, KEY_ALGORITHMS, KEY_TYPES, type KeyType, keyTypeOf } from './key-types.ts';
 export {
   etcdClientProfile,

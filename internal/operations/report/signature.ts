@@ -1,11 +1,15 @@
 import { X509Certificate } from 'node:crypto';
-import { decodeProtectedHeader, type FlattenedJWS, FlattenedSign, flattenedVerify } from 'jose';
+import { decodeProtectedHeader } from 'jose';
 import {
   type Certificate,
   type CertificateAndKey,
   certificateFromDer,
+  isJwsOf,
   issueLeaf,
+  type Jws,
   keyObjectOf,
+  PkiError,
+  signJws,
 } from '../../../pkg/pki/index.ts';
 import { EXTENDED_KEY_USAGES } from '../../../pkg/pki/x509-fields.ts';
 import { OperationError } from '../error.ts';
@@ -21,9 +25,6 @@ export interface VerifiedReport {
   readonly signedAt: string;
 }
 
-/** The JWS algorithm for each kind of key that `issueLeaf` generates. */
-const ALGORITHMS: Readonly<Record<string, string>> = { ed25519: 'EdDSA', 'ecdsa-p256': 'ES256', 'rsa-4096': 'PS256' };
-
 const HTML_MARK = '<!-- JWS ';
 
 /**
@@ -37,18 +38,17 @@ export async function signReport(
 ): Promise<ReportFiles> {
   const validityMs = ca.certificate.notAfter - now;
   const signer = await issueLeaf(ca, { subject: { cn: 'ichor-report' }, usages: ['document'], now, validityMs });
-  const alg = ALGORITHMS[signer.certificate.algorithm] ?? signer.certificate.algorithm;
   const x5c = [signer, ca].map(({ certificate }) => Buffer.from(certificate.der).toString('base64'));
-  const sign = (text: string, cty: string): Promise<FlattenedJWS> =>
-    new FlattenedSign(Buffer.from(text)).setProtectedHeader({ alg, cty, x5c }).sign(keyObjectOf(signer.key));
-  return { json: fileOf(await sign(JSON.stringify(report), 'json')), html: fileOf(await sign(page, 'text/html')) };
+  const key = keyObjectOf(signer.key);
+  const sign = (text: string, cty: string): string => fileOf(signJws(Buffer.from(text), { cty, x5c }, key));
+  return { json: sign(JSON.stringify(report), 'json'), html: sign(page, 'text/html') };
 }
 
 /**
  * Formats a signed report as a file. JSON is a flattened JWS with a readable copy of its payload. HTML is the payload,
  * then a detached JWS in a comment.
  */
-function fileOf(jws: FlattenedJWS): string {
+function fileOf(jws: Jws): string {
   const text = Buffer.from(jws.payload, 'base64url').toString();
   // The last character of base64 has spare bits, so several spellings decode to one signature. Only this one is valid.
   const signature = Buffer.from(jws.signature, 'base64url').toString('base64url');
@@ -56,15 +56,15 @@ function fileOf(jws: FlattenedJWS): string {
   return `${JSON.stringify({ report: JSON.parse(text), protected: jws.protected, payload: jws.payload, signature }, null, 2)}\n`;
 }
 
-function jwsOf(file: Buffer): FlattenedJWS {
-  if (file.toString('utf8', 0, 1) === '{') return JSON.parse(file.toString()) as FlattenedJWS;
+function jwsOf(file: Buffer): Jws {
+  if (file.toString('utf8', 0, 1) === '{') return JSON.parse(file.toString()) as Jws;
   const mark = file.lastIndexOf(HTML_MARK);
   const [, header = '', signature = ''] =
     /^([\w-]+)\.\.([\w-]+)/.exec(file.toString('utf8', mark + HTML_MARK.length)) ?? [];
   return { protected: header, payload: file.toString('base64url', 0, mark), signature };
 }
 
-function parse(file: Buffer): { jws: FlattenedJWS; signer: X509Certificate; ca: Certificate } {
+function parse(file: Buffer): { jws: Jws; signer: X509Certificate; ca: Certificate } {
   try {
     const jws = jwsOf(file);
     const [signer = '', ca = ''] = decodeProtectedHeader(jws).x5c ?? [];
@@ -73,7 +73,8 @@ function parse(file: Buffer): { jws: FlattenedJWS; signer: X509Certificate; ca: 
       signer: new X509Certificate(Buffer.from(signer, 'base64')),
       ca: certificateFromDer(Buffer.from(ca, 'base64')),
     };
-  } catch {
+  } catch (error) {
+    if (error instanceof PkiError && error.kind === 'unsupported') throw error;
     // Discard the parser's message: it would quote the file, which may be a key given by mistake.
     throw invalid('the file has no readable signature');
   }
@@ -85,7 +86,7 @@ function parse(file: Buffer): { jws: FlattenedJWS; signer: X509Certificate; ca: 
  */
 export async function verifyReport(file: Buffer, trusted: readonly string[]): Promise<VerifiedReport> {
   const { jws, signer, ca } = parse(file);
-  if (!(await isIntact(file, jws, signer))) throw invalid('the file was changed after it was signed');
+  if (!isIntact(file, jws, signer)) throw invalid('the file was changed after it was signed');
   // Require the document-signing usage, or anyone with a client certificate from this CA could sign a report.
   if (!signer.keyUsage?.includes(EXTENDED_KEY_USAGES.document))
     throw invalid('its certificate is not for document signing');
@@ -100,10 +101,9 @@ export async function verifyReport(file: Buffer, trusted: readonly string[]): Pr
   return { caFingerprint: ca.fingerprint, signedAt: signer.validFromDate.toISOString() };
 }
 
-async function isIntact(file: Buffer, jws: FlattenedJWS, signer: X509Certificate): Promise<boolean> {
+function isIntact(file: Buffer, jws: Jws, signer: X509Certificate): boolean {
   try {
-    await flattenedVerify(jws, signer.publicKey, { algorithms: Object.values(ALGORITHMS) });
-    return file.equals(Buffer.from(fileOf(jws)));
+    return isJwsOf(jws, signer.publicKey) && file.equals(Buffer.from(fileOf(jws)));
   } catch {
     return false;
   }
