@@ -20,8 +20,9 @@ export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secr
     expiresAt?.slice(0, 10) ?? '-',
     `${certificates.find(({ name }) => name === target)?.daysLeft ?? '-'}`,
     createdAt?.slice(0, 10) ?? 'unknown',
+    certificates.find(({ name }) => name === target)?.keyType ?? '-',
   ]);
-  return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED'], ...rows]);
+  return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED', 'KEY'], ...rows]);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { type Assessment, CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { keyTypeName } from '../../../pkg/pki/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
@@ -109,17 +110,21 @@ export interface CertificateStatus {
   readonly fingerprint: string;
   readonly expires: string;
   readonly daysLeft: number;
+  /** Such as `ecdsa-p384` or `ml-dsa-65`. */
+  readonly keyType: string;
 }
 
 /** The four CAs of a bundle and their expiry. */
 export function certificateStatuses(bundle: SecretsBundle, now: number): CertificateStatus[] {
   return CA_TARGETS.map((name) => {
-    const { fingerprint, notAfter } = caOf(bundle, name).certificate;
+    const { certificate } = caOf(bundle, name);
+    const { fingerprint, notAfter } = certificate;
     return {
       name,
       fingerprint,
       expires: new Date(notAfter).toISOString(),
       daysLeft: Math.floor((notAfter - now) / 86_400_000),
+      keyType: keyTypeName(certificate),
     };
   });
 }
