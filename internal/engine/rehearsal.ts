@@ -59,7 +59,8 @@ export async function rehearseStart({
 }: Rehearsal): Promise<Blocker | undefined> {
   // The algorithm of a throwaway key does not matter, and RSA keys take seconds to generate.
   const keyTools = { ...KEY_TOOLS, newSigner: () => createServiceAccountKey({ algorithm: 'ecdsa-p256' }) };
-  const newCa: Shell['newCa'] = (target, now, old) => createCa(target, { now, commonName: successorName(old) });
+  const newCa: Shell['newCa'] = (target, now, old) =>
+    createCa(target, { now, commonName: successorName(old.certificate) });
   const shell = createShell(
     { ports: { store, clock, connections: session.connections, keyTools }, settings, newCa },
     session,

@@ -18,6 +18,8 @@ export interface CreateCaOptions {
   readonly validityMs?: number;
   /** Ed25519 for Talos, ECDSA P-256 for the others unless given. */
   readonly algorithm?: KeyAlgorithm;
+  /** The PEM label of the key. Talos's own for the algorithm unless given. */
+  readonly keyLabel?: string | undefined;
   /**
    * How long before `now` the validity starts. The default is 0, as in Talos. With a few minutes, nodes whose clock is
    * slightly behind accept the CA immediately.
@@ -66,7 +68,7 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
     },
     { subject: key, issuer: key },
   );
-  const ca = { certificate, key: writePrivateKey(key) };
+  const ca = { certificate, key: writePrivateKey(key, options.keyLabel) };
   await confirmRsa(ca);
   return ca;
 }

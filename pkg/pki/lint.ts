@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { KEY_ALGORITHMS, KEY_TYPES, type KeyAlgorithm, keyTypeOf } from './key-types.ts';
+import { isMlDsa } from './ml-dsa.ts';
 import { keyFits } from './private-key.ts';
 import { EXTENDED_KEY_USAGES, EXTENSIONS, readX509, type X509Fields } from './x509-fields.ts';
 
@@ -168,9 +169,12 @@ export function hasNameConstraints(certificate: Certificate): boolean {
   return fieldsOf(certificate).extensions.some(({ oid }) => oid === '2.5.29.30');
 }
 
-/** The type of a certificate's key without its size or curve, such as `ed25519`, `ecdsa` or `rsa`. */
+/**
+ * The type of a certificate's key without its size or curve, such as `ed25519`, `ecdsa` or `rsa`. Keys of one family
+ * make the same signatures, so each parameter set of ML-DSA is a family.
+ */
 export function keyFamily({ algorithm }: Certificate): string {
-  return keyTypeOf(algorithm)?.family.toLowerCase() ?? algorithm.replace(/^other:/, '').replace(/-.*/, '');
+  return isMlDsa(algorithm) ? algorithm : algorithm.replace(/^other:/, '').replace(/-.*/, '');
 }
 
 /**

@@ -83,13 +83,11 @@ const pkcs8 = new WeakMap<PrivateKeyPem, PrivateKeyPem>();
 /**
  * Writes a key under Talos's own label: PKCS#8, SEC1 or PKCS#1, by its algorithm.
  *
- * @param replaced the key that this one replaces. An ML-DSA key takes its label, because the cluster runs on that key,
- *   which is the only proof of what its Talos reads.
+ * @param label replaces that label. The key is then written as PKCS#8.
  */
-export function writePrivateKey(key: KeyObject, replaced?: PrivateKeyPem): PrivateKeyPem {
-  const algorithm = algorithmOf(key);
-  const copies = replaced !== undefined && isMlDsa(algorithm) && keyAlgorithm(replaced) === algorithm;
-  return write(key, copies ? { ...GENERIC, label: keyLabel(replaced) } : writtenForm(key));
+export function writePrivateKey(key: KeyObject, label?: string): PrivateKeyPem {
+  const own = writtenForm(key);
+  return write(key, label === undefined || label === own.label ? own : { ...GENERIC, label });
 }
 
 function write(key: KeyObject, { label, form }: KeyType['pem']): PrivateKeyPem {
@@ -99,7 +97,7 @@ function write(key: KeyObject, { label, form }: KeyType['pem']): PrivateKeyPem {
 
 /** The PEM label of a key, such as `EC PRIVATE KEY`; safe to print. */
 export function keyLabel(key: PrivateKeyPem): string {
-  return parsePem(key.expose()).at(-1)?.label ?? '';
+  return parsePem(key.expose()).find(({ label }) => label.endsWith(GENERIC.label))?.label ?? GENERIC.label;
 }
 
 /**

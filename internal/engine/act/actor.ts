@@ -1,6 +1,6 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { renderStage } from '../../../pkg/machineconfig/index.ts';
-import type { Certificate, CertificateAndKey } from '../../../pkg/pki/index.ts';
+import type { CertificateAndKey } from '../../../pkg/pki/index.ts';
 import type { Identities } from '../identities.ts';
 import type { ListedMachine } from '../machines.ts';
 import type { Observed } from '../observe/observe.ts';
@@ -26,7 +26,7 @@ export interface Actor {
   readonly deadline: number;
   /** The clock that this deadline is measured with. */
   readonly time: OperationTime;
-  readonly newCa: (target: CaTarget, now: number, old: Certificate) => Promise<CertificateAndKey>;
+  readonly newCa: (target: CaTarget, now: number, old: CertificateAndKey) => Promise<CertificateAndKey>;
   readonly render: Render;
 }
 

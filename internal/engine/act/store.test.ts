@@ -6,8 +6,8 @@ import { newCa } from './store.ts';
 it('a new CA reuses the subject of the old CA, unless the old CA has no subject key identifier', async () => {
   const old = await anOddCertificate({ subject: 'O=etcd', subjectKeyId: false });
 
-  const next = await newCa('etcd', MADE_AT, old.certificate);
+  const next = await newCa('etcd', MADE_AT, old);
 
   expect(lintRotation([{ target: 'etcd', old, new: next }], { now: MADE_AT })).toEqual([]);
-  expect((await newCa('etcd', MADE_AT, (await aCa('etcd')).certificate)).certificate.subject).toBe('O=etcd');
+  expect((await newCa('etcd', MADE_AT, await aCa('etcd'))).certificate.subject).toBe('O=etcd');
 });

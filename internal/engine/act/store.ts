@@ -1,9 +1,10 @@
 import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
 import { caOf, createRotationRecord } from '../../../pkg/bundle/index.ts';
 import {
-  type Certificate,
   type CertificateAndKey,
   createCa,
+  isMlDsa,
+  keyLabel,
   lintRotation,
   successorAlgorithm,
   successorName,
@@ -23,7 +24,7 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
   const given = await givenBundle(actor);
   const made: Partial<Record<CaTarget, CertificateAndKey>> = {};
   for (const target of CA_TARGETS.filter((each) => targets.includes(each)))
-    made[target] = given ? caOf(given, target) : await actor.newCa(target, now, caOf(state.bundle, target).certificate);
+    made[target] = given ? caOf(given, target) : await actor.newCa(target, now, caOf(state.bundle, target));
   const record = createRotationRecord(state.bundle, made, { operation: actor.owner });
   const changes = changesOf({ ...state, record });
   const problems = lintRotation(changes, { now });
@@ -35,12 +36,17 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
 /** A machine whose clock is a little behind must not find the new CA not yet valid. */
 const BACKDATE_MS = 300_000;
 
-/** Generates a root CA as Talos would. It keeps the algorithm of `old`, because a client may support no other. */
-export function newCa(target: CaTarget, now: number, old: Certificate): Promise<CertificateAndKey> {
+/**
+ * Generates a root CA as Talos would. It keeps the algorithm of `old`, because a client may support no other. An ML-DSA
+ * key keeps the PEM label too, because the old key is the only proof of which label this Talos reads.
+ */
+export function newCa(target: CaTarget, now: number, old: CertificateAndKey): Promise<CertificateAndKey> {
+  const algorithm = successorAlgorithm(old.certificate);
   return createCa(target, {
     now,
     backdateMs: BACKDATE_MS,
-    algorithm: successorAlgorithm(old),
-    commonName: successorName(old),
+    algorithm,
+    keyLabel: isMlDsa(algorithm) ? keyLabel(old.key) : undefined,
+    commonName: successorName(old.certificate),
   });
 }

@@ -97,7 +97,7 @@ async function replaceInBundle(
   const now = clock.now();
   const old = targets.map((target) => ({ target, certificate: caOf(state.bundle, target).certificate }));
   const fresh = await Promise.all(
-    old.map(async ({ target, certificate }) => [target, await newCa(target, now, certificate)] as const),
+    old.map(async ({ target }) => [target, await newCa(target, now, caOf(state.bundle, target))] as const),
   );
   const at = new Date(now).toISOString();
   const changes = fresh.map(([target, { certificate }]): SecretChange => {

@@ -4,6 +4,7 @@ import { keyFamily } from '../../../pkg/pki/index.ts';
 import { isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import type { Observation } from '../observation.ts';
+import { mlDsaProblems } from './ml-dsa.ts';
 import type { SourceProblem, SourceReading } from './model.ts';
 import { changesTalosKeyType } from './targets.ts';
 
@@ -20,6 +21,7 @@ export function sourceIsUsable(observation: Observation): Blocker | undefined {
   const found = [
     ...problems,
     ...clockProblems(observation, source.value),
+    ...mlDsaProblems(observation, source.value),
     ...versionProblems(observation, source.value),
   ].find(({ target, refusesBundle }) => refusesBundle || targets.includes(target));
   return (

@@ -4,6 +4,7 @@ import { printable } from '../clients/printable.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
 import type { Observation } from '../observation.ts';
+import { introducesMlDsa } from './ml-dsa.ts';
 import type { SourceCa } from './model.ts';
 import { changesTalosKeyType, isGivenToPods } from './targets.ts';
 
@@ -86,6 +87,8 @@ export function sourceNotes(observation: Observation, workloads: readonly string
     changesKeyType &&
       observation.machines.some(({ role }) => role === 'worker') &&
       'The Talos CA changes its key type. Do not reboot a worker during Issuing: until it has its new config it gets no certificate, and so has no Talos API.',
+    cas.some(introducesMlDsa) &&
+      'The Talos CA changes to ML-DSA. Older versions of talosctl, and applications that use the Talos API, may stop working. The nodes can then no longer go back to Talos 1.14.',
     retyped.length > 0 && [
       `The key type changes: ${retyped.join(', ')}.`,
       'If you did not intend that, generate the bundle with the --talos-version that the current one was made for.',

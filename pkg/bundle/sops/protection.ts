@@ -103,7 +103,7 @@ export function requireSopsFile(bytes: Uint8Array, path: string): SopsFile {
 
 function refusePlainKeys(text: string, path: string): void {
   // Find base64-encoded PEM blocks: the pattern is "-----BEGIN" in base64, and enough after it for the PEM label.
-  for (const [encoded] of text.matchAll(/LS0tLS1CRUdJTi[\w+/]{1,40}/g)) {
+  for (const [encoded] of text.matchAll(/LS0tLS1CRUdJTi[\w+/]{1,200}/g)) {
     if (!Buffer.from(encoded, 'base64').includes('PRIVATE KEY')) continue;
     const problem = 'its SOPS rules leave a private key unencrypted. Encrypt it with rules that cover every key field';
     throw new BundleError('encrypted', { path }, problem);

@@ -1,0 +1,37 @@
+import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { TALOS_FEATURES, talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
+import { isMlDsa } from '../../../pkg/pki/index.ts';
+import { isKnown } from '../context.ts';
+import { someNames } from '../names.ts';
+import type { Observation } from '../observation.ts';
+import type { SourceCa, SourceProblem, SourceReading } from './model.ts';
+
+/** Whether this is the Talos CA, and the source gives it its first ML-DSA key. */
+export function introducesMlDsa(ca: SourceCa): boolean {
+  return ca.target === 'talos' && isMlDsa(ca.new.algorithm) && !isMlDsa(ca.old.algorithm);
+}
+
+/** Why the Talos CA cannot take the source's ML-DSA key now. */
+export function mlDsaProblems(observation: Observation, { cas }: SourceReading): SourceProblem[] {
+  const ca = cas.find(({ target }) => target === 'talos');
+  if (ca === undefined || !isMlDsa(ca.new.algorithm)) return [];
+  const why = (introducesMlDsa(ca) ? versionProblem(observation) : undefined) ?? companyProblem(observation, ca);
+  if (why === undefined) return [];
+  return [{ target: ca.target, field: ca.field, problem: `has an ${ca.new.algorithm} key, ${why}` }];
+}
+
+function versionProblem({ machines, machinesIncomplete }: Observation): string | undefined {
+  const needs = `which needs Talos 1.${TALOS_FEATURES.mlDsa.since} or later on every node`;
+  const old = machines.filter(isKnown).find(({ talos }) => !talosHas(talos.value.version, 'mlDsa'));
+  if (old !== undefined) return `${needs}, and ${old.name} runs ${old.talos.value.version}`;
+  const unread = machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
+  if (unread.length > 0) return `${needs}, and ${someNames(unread)} could not be read`;
+  return machinesIncomplete === undefined ? undefined : `${needs}, and some may be missing: ${machinesIncomplete}`;
+}
+
+/** Only the key that the cluster runs on proves what its Talos reads. Any other needs a way back from Issuing. */
+function companyProblem({ operation }: Observation, ca: SourceCa): string | undefined {
+  const isProven = ca.new.algorithm === ca.old.algorithm && ca.keepsLabel;
+  if (isProven || targetsOfOperation(operation).length === 1) return undefined;
+  return 'and this cluster has not run with that parameter set and PEM label. Rotate it first with --only talos, which can still be aborted if Talos cannot read the key';
+}
