@@ -1,7 +1,14 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
 import { type BundleDocument, bundleFromParts } from '../../pkg/bundle/index.ts';
-import { type CertificateAndKey, createCa, createServiceAccountKey, Secret } from '../../pkg/pki/index.ts';
+import { talosHas } from '../../pkg/machineconfig/talos-versions.ts';
+import {
+  type CertificateAndKey,
+  type CreateCaOptions,
+  createCa,
+  createServiceAccountKey,
+  Secret,
+} from '../../pkg/pki/index.ts';
 import { shapeFor } from '../simulator/configuration.ts';
 import { type Placement, writeConfiguration } from '../simulator/index.ts';
 import { KUBERNETES_PORT, type LabAddresses } from './addresses.ts';
@@ -29,7 +36,9 @@ export const CLUSTER_NAME = 'lab';
 
 /** A new cluster: new secrets, and a configuration for every machine as `talosctl gen config` lays it out. */
 export async function newBlueprint(options: BlueprintOptions): Promise<Blueprint> {
-  const bundle = await newBundle(options.now);
+  const bundle = await newBundle(options.now, () =>
+    talosHas(options.talosVersion, 'strongerCas') ? { algorithm: 'ecdsa-p384' } : {},
+  );
   return { clusterName: CLUSTER_NAME, bundle, placements: placementsOf(bundle, options) };
 }
 
@@ -76,10 +85,13 @@ export function endpointUrl({ endpoint }: LabAddresses): string {
   return `https://${endpoint}:${KUBERNETES_PORT}`;
 }
 
-/** New secrets, as `talosctl gen secrets` makes them. */
-export async function newBundle(now: number): Promise<BundleDocument> {
+/** The type and PEM label of a CA's key. */
+export type CaKey = Pick<CreateCaOptions, 'algorithm' | 'keyLabel'>;
+
+/** New secrets, as `talosctl gen secrets` makes them. `keyOf` chooses other keys than the usual ones. */
+export async function newBundle(now: number, keyOf: (target: CaTarget) => CaKey = () => ({})): Promise<BundleDocument> {
   const cas = new Map<CaTarget, CertificateAndKey>();
-  for (const target of CA_TARGETS) cas.set(target, await createCa(target, { now }));
+  for (const target of CA_TARGETS) cas.set(target, await createCa(target, { now, ...keyOf(target) }));
   const ca = (target: CaTarget): CertificateAndKey => {
     const found = cas.get(target);
     if (found === undefined) throw new Error(`no CA was made for ${target}`);

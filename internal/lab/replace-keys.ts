@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { type BundleDocument, bundleFromParts, caOf, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { type Change, readMachineConfig, renderStage } from '../../pkg/machineconfig/index.ts';
-import { Secret } from '../../pkg/pki/index.ts';
-import { newBundle } from './blueprint.ts';
+import { type CertificateAndKey, isKeyAlgorithm, keyLabel, Secret } from '../../pkg/pki/index.ts';
+import { type CaKey, newBundle } from './blueprint.ts';
 import { LabError } from './lab-error.ts';
 
 /** A bundle and the configurations that belong to it. */
@@ -14,7 +14,7 @@ export interface Copy {
 
 /**
  * Copies a cluster with new secrets. Every CA, key and token is replaced in the bundle and in the configs, and
- * everything else is unchanged. Errors: `refused` if a secret of the real cluster would remain in a config.
+ * everything else is unchanged, the type and label of each CA's key included. Errors: `refused` if a secret of the real cluster would remain in a config.
  */
 export async function replaceKeys(
   { document, configurations }: Copy,
@@ -34,7 +34,7 @@ export async function replaceKeys(
 }
 
 async function newSecrets(old: SecretsBundle, now: number): Promise<SecretsBundle> {
-  const { bundle } = await newBundle(now);
+  const { bundle } = await newBundle(now, (target) => keyLike(caOf(old, target)));
   const { secretboxEncryptionSecret: _new, ...fresh } = bundle;
   const key = (): Secret<'encryption-key'> => Secret.of('encryption-key', randomBytes(32).toString('base64'));
   return {
@@ -42,6 +42,11 @@ async function newSecrets(old: SecretsBundle, now: number): Promise<SecretsBundl
     ...(old.secretboxEncryptionSecret === undefined ? {} : { secretboxEncryptionSecret: key() }),
     ...(old.aescbcEncryptionSecret === undefined ? {} : { aescbcEncryptionSecret: key() }),
   };
+}
+
+function keyLike({ certificate: { algorithm }, key }: CertificateAndKey): CaKey {
+  // A bundle can also hold RSA keys of a size that Ichor does not generate.
+  return { algorithm: isKeyAlgorithm(algorithm) ? algorithm : 'rsa-4096', keyLabel: keyLabel(key) };
 }
 
 function changesOf(old: SecretsBundle, next: SecretsBundle): Change[] {
