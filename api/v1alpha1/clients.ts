@@ -92,5 +92,5 @@ export const CLIENT_REASONS = {
   AwaitingClients:
     'Give the clients new credentials; ichor cluster clients shows who has switched. To proceed without one, run ichor operation resume --waive-client NAME. To stop waiting, use --wait-for-clients 0s.',
   UnknownTrust:
-    'A node trusts a CA or key that is not in the bundle, and a rotation would leave it in place. Remove it from the machine configs. If it is yours, give its fingerprint with --keep-trusted. ichor cluster access lists them.',
+    'A node trusts a CA or key that is not in the bundle, and a rotation would leave it in place. Remove it from the machine configs, but a CA only when and as ichor cluster status advises. If it is yours, give its fingerprint with --keep-trusted. ichor cluster access lists them.',
 } as const;

@@ -4,7 +4,6 @@ import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
-import { otherCaLines } from '../../operations/status/other-cas.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -71,7 +70,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     ...nextLines(invocation, cluster, status).map((line) => `Next: ${line}`),
     healthLine(status, expiresSoon),
   ];
-  await output.result({ ...status, cordoned: undefined, failedChecks: failed }, lines.join('\n'));
+  await output.result({ ...status, cordoned: undefined, otherCas: undefined, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';
   return live.cluster === null ? 'unreachable' : 'ok';
 }
@@ -123,7 +122,7 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
           drift,
           machines.map(({ name, problem }) => ({ name, isKnown: problem === null })),
         )),
-    ...otherCaLines(status),
+    ...(status.otherCas ?? []),
     operation === null
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operationState(operation)}${hasNotice ? '' : `: ${operation.message}`}`,

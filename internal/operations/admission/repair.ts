@@ -22,7 +22,7 @@ import { approvalAdvice, DOUBT, unapprovedText } from '../recovery/approval.ts';
 import { draftRepair, type RepairDraft, repairToResume } from '../recovery/draft-repair.ts';
 import { restoredByRepair } from '../status/drift.ts';
 import type { Facts } from './facts.ts';
-import { forControlPlanes } from './foreign-nodes.ts';
+import { withForeignNodes } from './foreign-nodes.ts';
 import type { AdvisedStep, Refusal, Repair, ReplaceExpired } from './move.ts';
 import { unknownNode, wrongExclusionIn } from './options.ts';
 import { byHand, orByHand, repairWithout, stepsOf, toEnd, toRepair, toRotate } from './steps.ts';
@@ -43,7 +43,7 @@ export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal
   if (lasting !== undefined || (underWay !== undefined && keepsKey(underWay.spec))) return lasting;
   return (
     lacksApproval(move, draft) ??
-    blockedAtOnce(move, facts, draft) ??
+    (await blockedAtOnce(move, facts, draft)) ??
     unreadSecrets(move, draft) ??
     objection(draft) ??
     needsRetiredCa(move, draft)
@@ -189,7 +189,7 @@ function lacksApproval({ request }: Repair, { observation, unapproved, next }: R
 }
 
 /** Refuses a new repair that would be blocked at its first step. */
-function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal | undefined {
+async function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Promise<Refusal | undefined> {
   const { decision, observation, isResumed } = draft;
   if (decision === undefined || (decision.reason !== 'RepairRefused' && (decision.kind === 'act' || isResumed)))
     return undefined;
@@ -202,7 +202,7 @@ function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal 
   const remedies = remediesFor({ reason, message }, observation).filter(
     ({ intent }) => intent?.kind !== 'repair' || intent.approveNodes !== undefined,
   );
-  const steps = [...forControlPlanes({ reason, message }, observation), ...stepsOf(facts, move, remedies)];
+  const steps = await withForeignNodes({ reason, message }, observation, facts, stepsOf(facts, move, remedies));
   const away = contextOf(observation).observation.machines.filter(
     ({ role, talos }) => role === 'worker' && !talos.known,
   );

@@ -26,7 +26,7 @@ import { openResponse, operationAhead } from '../operations.ts';
 import { isUntrusted } from '../status/outdated.ts';
 import { deadTokens } from './dead-tokens.ts';
 import type { Facts } from './facts.ts';
-import { forControlPlanes } from './foreign-nodes.ts';
+import { withForeignNodes } from './foreign-nodes.ts';
 import type { AdvisedStep, Refusal, Rotate } from './move.ts';
 import { unknownSkip } from './skips.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
@@ -188,9 +188,10 @@ async function waysAround(
   const remedies = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()];
   const steps = [
     ...(MAY_BE_DRIFT.includes(blocker.reason) ? await forDrift(refused) : []),
-    ...forControlPlanes(blocker, observation),
-    ...(limits.length > 0 ? [withoutTargets(limits, refused)] : []),
-    ...stepsOf(facts, move, remedies),
+    ...(await withForeignNodes(blocker, observation, facts, [
+      ...(limits.length > 0 ? [withoutTargets(limits, refused)] : []),
+      ...stepsOf(facts, move, remedies),
+    ])),
   ];
   return orByHand(steps, adviceFor(blocker.reason));
 }

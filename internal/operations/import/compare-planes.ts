@@ -13,6 +13,7 @@ import {
 import { relation, replacementOf } from '../../rotation/history/order.ts';
 import { recordedValue } from '../../rotation/history/revival.ts';
 import type { HeldSecret } from '../../rotation/leaks.ts';
+import { AFTER_TALOSCTL } from '../../rotation/remedies/remedy.ts';
 import { OperationError } from '../error.ts';
 
 /** The config of a node that answered. */
@@ -61,8 +62,7 @@ export function currentPlane(survey: Survey): NodeConfig {
 }
 
 function disputed(message: string): OperationError {
-  const advice =
-    'Make every control plane reachable, give them the right secrets with talosctl, or import a current export with --secrets. Nothing was written.';
+  const advice = `Make every control plane reachable, give them the right secrets with talosctl, or import a current export with --secrets. ${AFTER_TALOSCTL} Nothing was written.`;
   return new OperationError('refused', message, advice);
 }
 

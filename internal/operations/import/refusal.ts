@@ -1,6 +1,7 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { isClockError, isValidityError, isWrongNameError } from '../../../pkg/talos/errors.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
+import { PRINTED_TALOSCONFIG } from '../../rotation/remedies/remedy.ts';
 import { OperationError } from '../error.ts';
 import type { ImportTarget } from './target.ts';
 
@@ -19,6 +20,10 @@ export function explainRefusal(
 ): unknown {
   if (!isTalosError(error, 'untrusted-server', 'untrusted-client') || isWrongNameError(error)) return error;
   if (given === undefined) {
+    if (error.kind === 'untrusted-server' && !isValidityError(error)) {
+      const advice = `This talosconfig does not trust the node's CA. It is out of date or for another cluster. ${PRINTED_TALOSCONFIG} Nothing was written.`;
+      return new OperationError('unreachable', error.message, advice, error);
+    }
     const isRejected = error.kind === 'untrusted-client' && !isClockError(error);
     if (!isRejected) return error;
     // Replace the usual advice for a rejected certificate, which needs a cluster directory. An import has none yet.
@@ -32,7 +37,7 @@ export function explainRefusal(
   return new OperationError(
     'refused',
     `${given.path} is not the bundle of this cluster: ${error.message}`,
-    'The talosconfig has the same CA as the file. Either both are out of date, or its endpoint leads to another cluster. Nothing was written.',
+    `The talosconfig has the same CA as the file. Either both are out of date, or its endpoint leads to another cluster. ${PRINTED_TALOSCONFIG} Nothing was written.`,
     error,
   );
 }

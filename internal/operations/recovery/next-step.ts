@@ -8,7 +8,7 @@ import { CHECK_ROUTE } from '../../rotation/remedies/nodes.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import type { Facts } from '../admission/facts.ts';
-import { resetText } from '../admission/foreign-nodes.ts';
+import { hasRotatedTalosCa, otherCaText, resetText } from '../admission/foreign-nodes.ts';
 import type { AdvisedStep } from '../admission/move.ts';
 import { PLAIN_REPAIR, toFinish, toRepair, toReplaceExpired, toRotate } from '../admission/steps.ts';
 import { toResumeRecords } from '../admission/store.ts';
@@ -37,7 +37,7 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
   }
   // The assessment puts the advice for the proxy before this.
   if (isProxyFault(nodes.incomplete) && !nodes.etcd?.length) return fix(`The error is: ${nodes.incomplete}.`);
-  return nodes.isUnreachable ? fix(NO_ANSWER) : (byHand ?? nodeWork(stored, nodes));
+  return nodes.isUnreachable ? fix(NO_ANSWER) : (byHand ?? (await nodeWork(facts, nodes)));
 }
 
 /** The actions that the findings call for, most urgent first. Admission decides whether each can run now. */
@@ -117,19 +117,13 @@ function startStep(facts: Facts, operation: TalosOperation): AdvisedStep {
 }
 
 /** Manual work on the nodes, for when no Ichor command applies. */
-function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
+async function nodeWork(facts: Facts, nodes: Compared): Promise<NextStep> {
   const { untrusted, controlPlanes, leftOut, notReady, incomplete, unread } = nodes;
   const planes = untrusted.filter((name) => controlPlanes.includes(name));
   const etcd = etcdAdvice(nodes);
   // A control plane on other CAs may be why etcd is unhealthy.
   if (etcd !== undefined && planes.length === 0) return fix(etcd);
-  if (untrusted.length > 0) {
-    const skipped = untrusted.filter((name) => leftOut?.nodes.includes(name));
-    const why = skipped.length === 0 ? '' : `${someNames(skipped)} ${skipped.length === 1 ? 'was' : 'were'} left out. `;
-    // For a TalosCluster, suggest the CLI before a reset: it can try archived bundles that the controller cannot read.
-    const unless = directory === undefined ? ', unless ichor config apply can read it' : '';
-    return fix(`${why}${planes.length > 0 ? resetText(planes) : resetText(untrusted, RESET_WORKER)}${unless}.`);
-  }
+  if (untrusted.length > 0) return forUntrusted(facts, nodes, planes);
   if (leftOut !== undefined) return { ...fix(`${leftOut.message}.`), intent: { kind: 'rejoin' } };
   const server = apiServerAdvice(nodes);
   if (server !== undefined) return fix(server);
@@ -143,4 +137,18 @@ function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
   if (nodes.drift.some(({ target }) => target === 'etcd-encryption'))
     return fix('Objects may need that key. Remove it with ichor cluster rotate --only etcd-encryption.');
   return fix('Ichor has no command for this. Give the nodes that are named configs generated from the current bundle.');
+}
+
+async function forUntrusted(
+  facts: Facts,
+  { untrusted, leftOut }: Compared,
+  planes: readonly string[],
+): Promise<NextStep> {
+  const skipped = untrusted.filter((name) => leftOut?.nodes.includes(name));
+  if (skipped.length === 0 && !(await hasRotatedTalosCa(facts, (await facts.drift()).observation.machines)))
+    return fix(otherCaText(untrusted));
+  const why = skipped.length === 0 ? '' : `${someNames(skipped)} ${skipped.length === 1 ? 'was' : 'were'} left out. `;
+  // For a TalosCluster, suggest the CLI before a reset: it can try archived bundles that the controller cannot read.
+  const unless = facts.store.directory === undefined ? ', unless ichor config apply can read it' : '';
+  return fix(`${why}${planes.length > 0 ? resetText(planes) : resetText(untrusted, RESET_WORKER)}${unless}.`);
 }

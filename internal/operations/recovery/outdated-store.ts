@@ -9,7 +9,7 @@ import {
 import type { Lease } from '../../../pkg/kube/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
-import { fix } from '../../rotation/remedies/remedy.ts';
+import { fix, PRINTED_TALOSCONFIG } from '../../rotation/remedies/remedy.ts';
 import { IDENTITY_FILE } from '../../store/command-line.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { Facts } from '../admission/facts.ts';
@@ -59,13 +59,14 @@ function otherBundleStep(targets: readonly Target[], unordered: readonly Target[
   const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
   const follow = { action: 'run' as const, description, args: [...args, '--talosconfig', talosconfig] };
   if (!isUnordered(targets, unordered)) return follow;
+  const printed = targets.includes('talos') ? ` ${PRINTED_TALOSCONFIG}` : '';
   const restore = fix(
     'Save the config of each control plane. Then apply one generated from this bundle with talosctl apply-config, which may need the old talosconfig. If that changes the etcd CA, also run talosctl reboot.',
   );
   return {
     ...fix('Find out which of these happened. The wrong choice brings old secrets back.'),
     choices: [
-      { label: 'The cluster was rotated from elsewhere', ...follow },
+      { label: 'The cluster was rotated from elsewhere', ...follow, description: `${description}${printed}` },
       { label: 'The control planes got an old config', ...restore },
     ],
   };

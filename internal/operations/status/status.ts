@@ -13,6 +13,7 @@ import { trustedBy } from '../completion.ts';
 import { isStoppedBeforeStart } from '../operations.ts';
 import type { LeftOut } from './left-out.ts';
 import { type Material, readMaterials } from './materials.ts';
+import { otherCaLines } from './other-cas.ts';
 import { operationStanding } from './progress.ts';
 import { type AssessmentPorts, assessCluster } from './read-assessment.ts';
 
@@ -36,6 +37,8 @@ export interface ClusterStatus extends Assessment {
   readonly leftOut?: LeftOut | undefined;
   readonly drift: readonly string[];
   readonly rebootRequired: readonly string[];
+  /** The advice on each CA that nodes trust beside the bundle's. */
+  readonly otherCas?: readonly string[];
   /** The nodes that need approval to receive secrets after a leak. Absent if there are none. */
   readonly unapproved?: readonly string[];
   /** The leaked secrets that the readable nodes still hold. Absent if there are none. */
@@ -78,6 +81,7 @@ export async function clusterStatus({
     incomplete: observation.machinesIncomplete ?? null,
     staleWorkloads: await currentStaleWorkloads(view, underWay, judged),
     ...{ leftOut, drift, rebootRequired, partial },
+    ...(!shown && !lost && stranded.length === 0 && { otherCas: otherCaLines(observation, bundle) }),
     ...(unconfirmed.length > 0 && { unapproved: unconfirmed }),
     ...(exposed.length > 0 && { exposed }),
     ...(lost &&

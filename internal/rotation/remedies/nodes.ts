@@ -69,7 +69,8 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
   if (why === 'maintenance') return [configure(context, machine, `${node} is in maintenance mode. Apply`), ...without];
   if (why === 'untrusted') {
     const compare = `${node} and Ichor do not trust each other's certificates. Check that this is the cluster's current bundle, and that no other machine has the address of ${node}.`;
-    const wipe = `If ${node} has returned with old secrets, reset it at its console and apply`;
+    const unless = context.stage === 'Pending' ? ', and no talosctl rotate-ca was interrupted' : '';
+    const wipe = `If ${node} has returned with old secrets${unless}, reset it at its console and apply`;
     const retry = runRepair('Run the repair from the CLI, which also reads nodes on a retired CA.');
     return [
       isRepair(context.observation.operation.spec) ? retry : fix(compare),

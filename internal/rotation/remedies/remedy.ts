@@ -85,3 +85,10 @@ export function orElse(remedies: readonly Remedy[], fallback: Remedy): Remedies 
   const [first = fallback, ...others] = remedies;
   return [first, ...others];
 }
+
+/** Points to the steps for a cluster that is left between two CAs, for which Ichor has no command. */
+export const AFTER_TALOSCTL = 'If talosctl rotate-ca was interrupted, follow its section in docs/troubleshooting.md.';
+
+/** talosctl writes its new talosconfig only once the old Talos CA is gone from every node. */
+export const PRINTED_TALOSCONFIG =
+  'An interrupted talosctl rotate-ca has printed the new talosconfig without writing it. In that case, save it from that output, and see docs/troubleshooting.md.';

@@ -6,6 +6,7 @@ import { changesEncryption } from '../keys/targets.ts';
 import { isAmong } from '../membership/approvals.ts';
 import { someNames } from '../names.ts';
 import type { MachineObservation } from '../observation.ts';
+import { AFTER_TALOSCTL } from '../remedies/remedy.ts';
 import { revokedOn, servesEtcdAndApi, usesRevoked } from './drift.ts';
 import { repairOf, type Seen, secretDriftsOf } from './model.ts';
 import { isRecentlyApplied } from './restore.ts';
@@ -45,7 +46,9 @@ export function whyUnrepairable(context: Context): string | undefined {
       return standing[target].stage === 'Foreign' && !explained.includes(target);
     });
     if (unknown !== undefined) {
-      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${byHand(machine.name)}`;
+      // A node between two CAs may need both, and a generated config has only one.
+      const between = HELD_CAS[unknown](pki).includes(current[unknown]) ? `${AFTER_TALOSCTL} Otherwise: ` : '';
+      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${between}${byHand(machine.name)}`;
     }
     if (holdsRevokedQuorum(context, machine)) {
       const lacksKey = secretDriftsOf(context).some(
