@@ -46,8 +46,7 @@ export const REASONS = {
   KubernetesUnknown:
     'No Kubernetes API server is reachable. Check the route, VPN or proxy between Ichor and the cluster, and then the control planes. The rotation continues when one responds.',
   // Reasons from the health checks before a node is changed.
-  EtcdNotWhole:
-    'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
+  EtcdNotWhole: 'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then.',
   EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl etcd alarm disarm.',
   EtcdPkiNotLoaded: 'The node has not loaded the etcd certificates for this stage. Check its log with talosctl dmesg.',
   ApiServerNotReady:
@@ -67,7 +66,7 @@ export const REASONS = {
   RecordWritten: 'The new CAs or keys are stored. No node has been changed yet.',
   ApplyingConfiguration: 'Ichor is applying the config for this stage to a node.',
   ProvingMachine:
-    'Ichor is verifying that a node uses its new config. If this persists, check the component named in the message, or reboot the node to restart etcd and kube-apiserver.',
+    'Ichor is verifying that a node uses its new config. If this persists, check the component named in the message, and read talosctl logs controller-runtime.',
   StageProved: 'This stage is verified on every node.',
   RollingControlPlanes: 'Control planes are rebooted one at a time, with a health check before each.',
   CordoningControlPlane: 'A control plane is being prepared for its reboot.',

@@ -1,7 +1,12 @@
+import { brokenPlane, brokenWorkers, hasEtcdFault, holdsNewCas, holdsNewKeys } from './broken.ts';
 import { conditionOf, setCondition } from './ca/stages/condition.ts';
-import { type Context, cordonedByUs } from './context.ts';
+import { caTrack } from './ca/track.ts';
+import { type Context, cordonedByUs, firstAnswer, workers } from './context.ts';
 import type { Decision } from './decision.ts';
 import { act } from './decision.ts';
+import { everyMachineKnown } from './gates/every-machine-known.ts';
+import { joinTrack } from './join/track.ts';
+import { keyTrack } from './keys/track.ts';
 import { abandonableNow, isSuperseded } from './position.ts';
 import { start } from './stages.ts';
 import { askTracks } from './track.ts';
@@ -22,10 +27,42 @@ export function aborted(context: Context): Decision | undefined {
   // A restored status may say Pending although nodes have changed. Nothing is rolled back in Pending, so first move to
   // the stage that the nodes have reached.
   if (status.stage === 'Pending' && stage !== 'Pending') return start(context);
-  // Abort in reverse order, so that the keys roll back before the CAs. The CA rollback needs every API server, and only
-  // the key rollback can restore one that a key change broke.
-  const undoing = { ...context, tracks: context.tracks.toReversed() };
-  return askTracks(undoing, (track) => track.abort(context)) ?? release(context, why);
+  return repairPlane(context) ?? repairWorkers(context) ?? undo(context, context.tracks) ?? release(context, why);
+}
+
+/**
+ * Aborts in reverse order, so that the keys roll back before the CAs. The CA rollback needs every API server, and only
+ * the key rollback can restore one that a key change broke.
+ */
+function undo(context: Context, tracks: Context['tracks']): Decision | undefined {
+  return firstAnswer(tracks.toReversed(), (track) => track.abort(context));
+}
+
+/**
+ * Rolls a broken control plane back before any other node changes. The gates skip it and the workers, which may depend
+ * on it. Afterwards it holds nothing to take back, so every gate waits for it again.
+ */
+function repairPlane(context: Context): Decision | undefined {
+  const plane = context.stage === 'Pending' ? undefined : brokenPlane(context);
+  if (plane === undefined) return undefined;
+  // Keys can stop only the API server, and their rollback scans etcd and needs every node.
+  const suspectsKeys = !hasEtcdFault(plane) && plane.talos.value.kubelet.healthy && !everyMachineKnown(context);
+  const track = (suspectsKeys && holdsNewKeys(context, plane)) || !holdsNewCas(context, plane) ? keyTrack : caTrack;
+  return track.abort(skipping(context, [plane, ...workers(context)]));
+}
+
+/**
+ * Rolls the control planes back without waiting for broken workers, and then those workers. The join secrets come
+ * afterwards: an abort goes on replacing them, which must not spread a fault.
+ */
+function repairWorkers(context: Context): Decision | undefined {
+  const broken = context.stage === 'Pending' ? [] : brokenWorkers(context);
+  const reversible = context.tracks.filter((track) => track !== joinTrack);
+  return broken.length === 0 ? undefined : undo(skipping(context, broken), reversible);
+}
+
+function skipping(context: Context, nodes: readonly { readonly name: string }[]): Context {
+  return { ...context, cutOff: new Set(nodes.map(({ name }) => name)) };
 }
 
 function held(context: Context, message: string): Decision | undefined {

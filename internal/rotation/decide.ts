@@ -1,5 +1,6 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
+import { brokenPlane } from './broken.ts';
 import { type Context, DEFAULT_SETTINGS, firstOf, type Settings, type Step } from './context.ts';
 import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
 import { withNodeReleased } from './drain/release.ts';
@@ -42,7 +43,8 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const next = firstOf(RULES, context) ?? runStage(context, stage);
   const isAborting = observation.operation.metadata.deletionTimestamp && abandonableNow(context).abandonable;
   const released = withNodeReleased(context, yieldToUpgrades(context, next), isAborting ? 'abort' : undefined);
-  const decision = withStopFirst(context, released);
+  // A graceful stop needs a working kubelet, which a broken control plane may lack.
+  const decision = isAborting && brokenPlane(context) ? released : withStopFirst(context, released);
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 

@@ -103,7 +103,9 @@ function nextPlane({ observation }: Context, behind: readonly KnownMachine[]): K
 
 /** Rolls `part` of the operation out to the workers. The gates still cover the whole operation. */
 function passWorkers(context: Context, part: Context): Decision | undefined {
-  const all = workers(context).filter(isKnown);
+  const all = workers(context)
+    .filter(isKnown)
+    .filter(({ name }) => !context.cutOff?.has(name));
   const behind = all.filter((machine) => isPending(part, machine));
   // Once all workers are updated, skip verifying those that still need a reboot. With the old Talos token they get no
   // new certificate from trustd, so the reboot would wait forever.

@@ -152,7 +152,7 @@ export function withoutCutOff(context: Context): Context {
   const left = context.observation.machines.filter(
     (each) => isKnown(each) && (isCutOff(context, each) || bootChangeFor(context, each)?.isDown),
   );
-  return { ...context, cutOff: new Set(left.map((each) => each.name)) };
+  return { ...context, cutOff: new Set([...(context.cutOff ?? []), ...left.map((each) => each.name)]) };
 }
 
 /** What the node's next reboot carries. */

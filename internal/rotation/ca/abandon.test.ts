@@ -198,8 +198,8 @@ describe('aborting a CA rotation', () => {
     expect(deleted(gone).message).not.toContain('the record is gone');
   });
 
-  it('changes nothing while etcd is unhealthy', () => {
-    const except = { cp2: { talos: { etcdService: { running: true, healthy: false } } } };
+  it('changes nothing while etcd is unhealthy on a node with the old config', () => {
+    const except = { cp2: { stands: 'Before', talos: { etcdService: { running: true, healthy: false } } } } as const;
 
     expect(deleted({ except })).toMatchObject({ kind: 'wait', reason: 'EtcdNotWhole' });
   });
@@ -258,7 +258,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
   it.each<[string, ObservationOptions, string]>([
     [
       'blocks the rollback of nodes in Accepting',
-      { except: { cp2: { talos: { etcdService: { running: true, healthy: false } } } } },
+      { except: { cp2: { stands: 'Before', talos: { etcdService: { running: true, healthy: false } } } } },
       'rolling back: etcd on cp2 is running but not healthy; expected healthy; the new keys are kept, because cp1 still trusts their CA',
     ],
     [
@@ -271,7 +271,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     ],
     [
       'is unreachable',
-      { except: { w1: { unknown: 'unreachable' }, cp1: { node: { ready: false } } } },
+      { except: { w1: { unknown: 'unreachable' }, cp2: { stands: 'Before', node: { ready: false } } } },
       'cp1 still trusts their CA',
     ],
   ])('keeps the new CA keys while a reachable node trusts a new CA and a node %s', (_what, options, said) => {
@@ -295,7 +295,10 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
   });
 
   it("keeps the new CA keys if a node's config issues with a new CA, even if the status still says Accepting", () => {
-    const except = { cp1: { stands: 'Issuing', runs: 'Accepting' }, w1: { node: { ready: false } } } as const;
+    const except = {
+      cp1: { stands: 'Issuing', runs: 'Accepting' },
+      w1: { stands: 'Before', node: { ready: false } },
+    } as const;
 
     expect(later({ stage: 'Accepting', except })).toMatchObject({
       kind: 'blocked',
@@ -315,7 +318,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
   });
 
   it('explains that the new CA keys are kept because a node still trusts a new CA, when no node issues with one', () => {
-    const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
+    const except = { w1: { stands: 'Before', node: { ready: false, readyMessage: 'no heartbeat' } } } as const;
 
     expect(later({ stage: 'Issuing', stands: 'Accepting', except })).toMatchObject({
       kind: 'blocked',

@@ -1,4 +1,5 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { unrecovered } from '../broken.ts';
 import {
   askNodes,
   type Context,
@@ -56,23 +57,24 @@ function takeBack(context: Context): Decision | undefined {
   // Nothing can be rolled back without the rotation record, which alone says which CAs are new. The record is missing
   // if Ichor crashed just after removing it.
   if (context.observation.store.material === undefined) return undefined;
-  const restarting = awaitRestarts(context);
-  if (restarting !== undefined) return askNodes(context, (node) => hurried(context, node)) ?? restarting;
   const machine = furthest(context) ?? strandedWorker(context);
+  const isBroken = machine !== undefined && context.cutOff?.has(machine.name) === true;
+  const restarting = awaitRestarts(context, isBroken ? [machine] : []);
+  if (restarting !== undefined) return askNodes(context, (node) => hurried(context, node)) ?? restarting;
   if (machine === undefined) {
     // Wait for nodes that still trust a new CA, and for unreadable nodes, which may have any config.
-    const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context);
+    const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context) ?? recovering(context);
     return left === undefined ? undefined : patiently(context, left);
   }
   const to = furthestConfig(context, machine) === 'Accepting' ? 'Before' : 'Accepting';
   const back = { ...context, stage: STAGE_OF[to] };
   const blocker =
-    firstOf(TAKING_BACK, context) ??
+    firstOf(TAKING_BACK, askingOthers(context, machine)) ??
     (mayRestartEtcd(back, machine) ? etcdKeepsQuorum(context) : undefined) ??
     (to === 'Before' ? stillIssuing(context) : undefined) ??
     (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
     (to === 'Before' ? stillLoading(context, machine) : undefined) ??
-    apiServerUnclear(context, machine);
+    (isBroken ? undefined : apiServerUnclear(context, machine));
   if (blocker !== undefined) {
     return patiently(context, { ...blocker, message: `rolling back: ${blocker.message}` });
   }
@@ -80,8 +82,19 @@ function takeBack(context: Context): Decision | undefined {
     furthestConfig(context, machine) === 'Before'
       ? `${machine.name}: its apid copied the new CA from a control plane; adding and removing it to refresh apid`
       : `${machine.name}: rolling back to the old CAs`;
-  const applied = remember(back, context.status.applied, machine, caImpact(back, machine));
+  const applied = remember(back, context.status.applied, machine, { ...caImpact(back, machine), isCutOff: isBroken });
   return act({ kind: 'revert-config', machine: machine.name, to }, 'Reverting', message, { mark: { applied } });
+}
+
+/** No control plane is skipped but the one that is rolled back, even if a broken one is at an earlier stage. */
+function askingOthers(context: Context, machine: KnownMachine): Context {
+  const skipped = [machine, ...workers(context)].map(({ name }) => name).filter((name) => context.cutOff?.has(name));
+  return { ...context, cutOff: new Set(skipped) };
+}
+
+function recovering(context: Context): Blocker | undefined {
+  const [node] = unrecovered(context);
+  return node && reverting(node, `${node.name} is rolled back, and is not healthy yet`);
 }
 
 /**
@@ -200,12 +213,13 @@ function stillLoading({ material }: Context, node: KnownMachine): Blocker | unde
     : undefined;
 }
 
-/** The node whose config is at the latest stage. Control planes come first. */
+/** The node whose config is at the latest stage. Control planes come first, and a broken node before its peers. */
 function furthest(context: Context): KnownMachine | undefined {
   const known = context.observation.machines.filter(isKnown);
   const stageOf = (machine: KnownMachine) => CONFIG_STAGES.indexOf(furthestConfig(context, machine));
   const most = Math.max(0, ...known.map(stageOf));
-  return most === 0 ? undefined : known.find((machine) => stageOf(machine) === most);
+  const ahead = most === 0 ? [] : known.filter((machine) => stageOf(machine) === most);
+  return ahead.find(({ name, role }) => role === ahead[0]?.role && context.cutOff?.has(name)) ?? ahead[0];
 }
 
 /** Maps the config that a node is rolled back to onto the stage that the status records for that apply. */
@@ -243,6 +257,7 @@ export function leftovers(context: Context): string[] {
   const kept = store.material === undefined ? [] : [...keeping, ...unlisted];
   return [
     ...(kept.length === 0 ? [] : [`${kept.join(', ')} may still trust the new ones`]),
+    ...unrecovered(context).map(({ name }) => `${name} has not recovered since its rollback: reboot it`),
     ...leftWithoutRecord(context),
     ...(mayHoldBundle(context) ? [BUNDLE_LEFT] : []),
     ...mayStayPublished(context),

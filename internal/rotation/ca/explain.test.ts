@@ -27,8 +27,7 @@ describe('explain, which tells the user the state of a CA rotation,', () => {
       state: 'blocked',
       reason: 'EtcdNotWhole',
       message: 'etcd on cp3 is running but not healthy; expected healthy',
-      advice:
-        'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
+      advice: 'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then.',
       needsSomebody: true,
       since: '2026-11-05T11:55:00.000Z',
       remedies: [],

@@ -13,6 +13,7 @@ import { readmit } from '../reboot/evacuation.ts';
 import { rebooting } from '../reboot/rebooting.ts';
 import { roll } from '../reboot/roll.ts';
 import { withCheckLimits } from '../refusals.ts';
+import { awaitRestarts } from '../restart.ts';
 import { alone, type Change, type RecordState, type Track } from '../track.ts';
 import { acceptedBy, bootChange, delivered, dueOn } from './delivery.ts';
 import { everyNodeRead, noForeignSecrets } from './gates.ts';
@@ -160,6 +161,10 @@ function abort(whole: Context): Decision | undefined {
   const unread = everyMachineKnown(context) ?? everyNodeRead(context);
   if (unread !== undefined) return hold(context, unread);
   if (!isBegun) return readmit(context);
+  // A broken node loses its new CAs before this point, and the restart for that is unknown to this track alone.
+  const applied = whole.status.applied.filter(({ stage }) => stage === 'Pending');
+  const restarting = awaitRestarts({ ...whole, status: { ...whole.status, applied, etcdRebooting: undefined } });
+  if (restarting !== undefined) return restarting;
   const message = `keeping the new ${joinTargets(context.observation).join(', ')} in the bundle`;
   const saved = act({ kind: 'replace-bundle', only: 'join' }, 'ReplacingBundle', message);
   return firstOf([startTrial, pass, roll, joinTrack.settle], context) ?? saved;

@@ -42,7 +42,10 @@ export function noForeignKeys(context: KeyContext): Blocker | undefined {
 
 /** etcd has exactly its members, and the API servers and Nodes are ready, except on nodes that need a config to recover. */
 export function clusterHealthy({ shared }: KeyContext, except: readonly KeyNode[] = []): Blocker | undefined {
-  return firstOf(BEFORE_CHANGE, { ...shared, cutOff: new Set(except.map(({ name }) => name)) });
+  return firstOf(BEFORE_CHANGE, {
+    ...shared,
+    cutOff: new Set([...(shared.cutOff ?? []), ...except.map(({ name }) => name)]),
+  });
 }
 
 /** Why a node's API server is not verified to run with the keys in the node's config. */

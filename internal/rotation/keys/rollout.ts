@@ -100,8 +100,10 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
     changesCas: false,
     isLagging,
     // Let the gates skip an API server that lacks a key in use, or that the new config has broken. Only another config
-    // can fix it.
-    isCutOff: !isServing(node) && (isSuperseded || !indexes.includes(previous)),
+    // can fix it. An abort also names a node that is broken in another way.
+    isCutOff:
+      context.shared.cutOff?.has(node.name) === true ||
+      (!isServing(node) && (isSuperseded || !indexes.includes(previous))),
     before: () => (position === goal ? release(context, goal) : undefined),
     // Clear the verification results. For a lagging node, also discard the last scan of etcd, because the node has been
     // encrypting with an earlier key.

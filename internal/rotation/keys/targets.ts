@@ -18,3 +18,9 @@ export const TARGET_FIELDS: Readonly<Record<KeyTarget, readonly (keyof KeyRotati
   'etcd-encryption': ['provider', 'kms', 'resources', 'keyName', 'keyFrom', 'retainKeys', 'rewrite', 'purgeHistory'],
   'service-account': ['tokenOverlapSeconds', 'oldTokens'],
 };
+
+/** The edit with which a user takes each new key back from a config. */
+export const MANUAL_ROLLBACK = {
+  'etcd-encryption': 'remove the added key from KubeEtcdEncryptionConfig, but never the first one, which encrypts',
+  'service-account': 'remove the added public key from KubeServiceAccountConfig',
+} as const;

@@ -18,6 +18,8 @@ import {
   withoutControlPlane,
 } from './members.ts';
 import { fix, runRepair } from './remedy.ts';
+import { forLostApiServer, rolledBackInVain } from './rollback.ts';
+import { forUnusableTalosCa, wouldLoseTalosApi } from './talos-api.ts';
 
 export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
 
@@ -33,20 +35,33 @@ export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boole
  * cause, so this looks for the cause in the whole observation.
  */
 export function forHealth(context: Context, blocker: Blocker): Remedy[] {
+  const fragile = context.observation.machines.filter((machine) => wouldLoseTalosApi(context, machine));
+  const isSafe = ({ action, node }: Remedy): boolean =>
+    action !== 'reboot' || fragile.every(({ name }) => name !== node);
+  return [...forUnusableTalosCa(context), ...forLostApiServer(context), ...forCauses(context, blocker).filter(isSafe)];
+}
+
+function forCauses(context: Context, blocker: Blocker): Remedy[] {
   if (context.observation.machines.length === 0) return [fix(REACH_CONTROL_PLANE), restore(context)];
   const strays = forStrayNode(context);
   if (strays.length > 0) return strays;
   const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
   if (unreadable !== undefined) return forUnreadable(context, unreadable);
+  const rolledBack: readonly MachineObservation[] = rolledBackInVain(context);
   return [
     ...forReturned(context),
     ...forTwoStagesBehind(context),
     ...forOldEtcd(context),
     ...forStrayMembers(context),
     ...forStaleKubelets(context, blocker),
+    ...rolledBack.flatMap((machine) =>
+      reboot(context, machine, `${machine.name} is rolled back, but has not recovered. `),
+    ),
     fix(adviceFor(blocker.reason)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
-    ...suspects(context).flatMap((machine) => reboot(context, machine)),
+    ...suspects(context)
+      .filter((machine) => !rolledBack.includes(machine))
+      .flatMap((machine) => reboot(context, machine)),
   ];
 }
 
@@ -194,14 +209,14 @@ function needsBoot(context: Context, node: KnownMachine): boolean {
  * The remedy that reboots a node. It is omitted if etcd would lose its quorum, except with one or two control planes,
  * where every reboot of a control plane has that effect.
  */
-function reboot(context: Context, machine: MachineObservation): Remedy[] {
+function reboot(context: Context, machine: MachineObservation, why: string = ''): Remedy[] {
   const { name: node, role } = machine;
   const planes = controlPlanes(context);
   const keepsQuorum = planes.filter(hasHealthyEtcd).length - 1 > planes.length / 2;
   const stopsApi = role === 'controlplane' && hasHealthyEtcd(machine) && !keepsQuorum;
   if (stopsApi && planes.length > 2) return [];
   const cost = stopsApi ? ' The Kubernetes API is unavailable until it is back.' : '';
-  const description = `Reboot ${node} with talosctl reboot, so that its services load their current certificates and keys.${cost}`;
+  const description = `${why}Reboot ${node} with talosctl reboot, so that its services load their current certificates and keys.${cost}`;
   return [{ action: 'reboot', node, description }];
 }
 

@@ -9,6 +9,7 @@ import { leavesExtensions } from './extensions.ts';
 export const aggregator: TargetDescriptor = {
   name: 'kubernetes-aggregator',
   title: 'Kubernetes aggregator CA',
+  fields: 'cluster.aggregatorCA (or KubeAggregatorCAConfig)',
   concerns: 'controlplane',
   handOff: false,
   restartsApiServer: true,

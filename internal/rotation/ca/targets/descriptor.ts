@@ -27,6 +27,8 @@ export interface ProofInput {
 export interface TargetDescriptor {
   readonly name: CaTarget;
   readonly title: string;
+  /** Where a control plane's config holds this CA, in either shape. */
+  readonly fields: string;
   /** The nodes whose config holds this CA. */
   readonly concerns: 'all' | 'controlplane';
   /** Whether the operator's talosconfig or kubeconfig depends on it. */

@@ -9,6 +9,7 @@ import { type ProofInput, proveIssuing, short, type TargetDescriptor } from './d
 export const etcd: TargetDescriptor = {
   name: 'etcd',
   title: 'etcd CA',
+  fields: 'cluster.etcd.ca (or EtcdCAConfig)',
   concerns: 'controlplane',
   handOff: false,
   restartsApiServer: false,

@@ -14,6 +14,7 @@ import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor
 export const kubernetes: TargetDescriptor = {
   name: 'kubernetes',
   title: 'Kubernetes API CA',
+  fields: 'cluster.ca and cluster.acceptedCAs (or KubeAPIServerCAConfig)',
   concerns: 'all',
   handOff: true,
   credentialFile: 'kubeconfig',

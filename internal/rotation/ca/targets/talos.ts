@@ -7,6 +7,7 @@ import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor
 export const talos: TargetDescriptor = {
   name: 'talos',
   title: 'Talos API CA',
+  fields: 'machine.ca and machine.acceptedCAs',
   concerns: 'all',
   handOff: true,
   credentialFile: 'talosconfig',
