@@ -4,6 +4,7 @@ import {
   type CaTarget,
   type CommandText,
   type OperationSpec,
+  operationAbandonable,
   pendingStatus,
   resumeArgs,
   type TalosOperation,
@@ -155,14 +156,22 @@ export function resumeCommand(
   return commandText([...resumeArgs(spec), ...(seconds > 0 ? ['--settle', `${seconds}s`] : [])]);
 }
 
+/** The command that continues an operation, or its abort. */
+export function continueCommand(operation: TalosOperation): string {
+  const { name, deletionTimestamp } = operation.metadata;
+  const isAborting = deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
+  return isAborting ? `ichor operation abort ${name}` : resumeCommand(operation);
+}
+
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */
 export type Runner = LockOwner | { readonly controller: string | null };
 
 /** Says which process or command continues an operation that is not blocked. */
-export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined, options: string): string {
+export function nextOf(operation: TalosOperation, holder: Runner | undefined, options: string): string {
+  const { metadata, spec } = operation;
   if (spec.paused) return `it is paused; resume it with ichor operation resume ${metadata.name}${options}`;
   if (holder !== undefined && 'controller' in holder) return 'the controller continues it';
   return holder === undefined
-    ? `no process is running it, so run ${resumeCommand({ metadata, spec })}${options}`
+    ? `no process is running it, so run ${continueCommand(operation)}${options}`
     : `process ${holder.pid} on ${holder.host} continues it`;
 }

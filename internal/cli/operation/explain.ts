@@ -1,7 +1,7 @@
 import { adviceText } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
-import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
+import { continueCommand, findOperation, isUnderWay, type Runner } from '../../operations/operations.ts';
 import { refusedOperation } from '../../operations/status/idle-operations.ts';
 import type { Explanation } from '../../rotation/ca/explain.ts';
 import { readHandOff } from '../../store/owner-steps.ts';
@@ -52,7 +52,7 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
       : explanation.advice;
   // Suggest the resume command only for an unfinished operation. Otherwise it would start another rotation.
   const needsResume = holder === null && isUnderWay(operation) && !operation.spec.paused;
-  const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
+  const resume = commandFor(invocation, cluster, continueCommand(operation).replace('ichor ', ''));
   const text = [
     ...whyText({ ...explanation, advice }, source),
     ...(needsResume ? [`then        No process is running it. To resume it, run: ${resume}`] : []),

@@ -58,10 +58,17 @@ export function toReplaceExpired(description: string, targets: readonly CaTarget
   };
 }
 
-/** A step that resumes an operation. */
+/** A step that resumes an operation, or its abort. */
 export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperation): AdvisedStep {
   const { metadata, spec } = operation;
   const { name } = metadata;
+  if (metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable) {
+    const advice: Remedy =
+      store.directory === undefined
+        ? { action: 'wait', description: `Wait for the controller to abort operation ${name}.` }
+        : runAbort(`Continue the abort of ${name}, unless another process is running it.`, name);
+    return { advice: { ...advice, operation: name }, move: { kind: 'abort', operation } };
+  }
   const unpause = run('Resume the operation.', ['operation', 'resume', name], { field: 'spec.paused', value: false });
   const finish: Remedy =
     store.directory === undefined
@@ -77,7 +84,8 @@ export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [
     advice: { ...runAbort(`Abort operation ${name}.`, name), operation: name },
     move: { kind: 'abort', operation },
   };
-  return [toFinish(facts, operation), ...(operationAbandonable(operation).abandonable ? [abort] : [])];
+  const canAbort = operationAbandonable(operation).abandonable && operation.metadata.deletionTimestamp === undefined;
+  return [toFinish(facts, operation), ...(canAbort ? [abort] : [])];
 }
 
 /** A step that retries a refused rotation with other targets or exclusions. `option` tells the user what to change. */

@@ -1,5 +1,7 @@
+import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { splitAddress } from '../../../pkg/net/index.ts';
-import { isKnown, type KnownMachine } from '../../rotation/context.ts';
+import { mayBeRestarting, mayBeRestartingEtcd } from '../../rotation/broken.ts';
+import { type Context, controlPlanes, isKnown, type KnownMachine } from '../../rotation/context.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { etcdIsWhole, memberFault } from '../../rotation/gates/etcd-is-whole.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
@@ -18,15 +20,47 @@ export function componentsOf(observation: Observation): Components {
   return {
     etcd,
     notReady: others.flatMap(unreadiness),
-    silentApiServers: others
-      .filter(runsSettledEtcd)
-      .flatMap(({ name, apiServer }) => (apiServer?.known === false ? [{ name, error: apiServer.message }] : [])),
+    silentApiServers: others.filter(runsSettledEtcd).flatMap(silence),
     unreadPlanes: observation.machines
       .filter((each) => each.role === 'controlplane' && !isKnown(each))
       .map(({ name }) => name),
     addresses: new Map(known.map(({ name, address }) => [name, splitAddress(address, 0).host])),
     hasReadyApiServer: known.some(({ apiServer }) => apiServer?.known && apiServer.value.ready),
   };
+}
+
+/**
+ * Like `componentsOf`, during an operation. It leaves out the Nodes and etcd's membership, which the operation reports
+ * itself, and whatever a restart or a reboot in progress explains. A repair starts from an unhealthy cluster.
+ */
+export function componentsDuring(observation: Observation, operation: TalosOperation): Components {
+  if (isRepair(operation.spec)) return { notReady: [] };
+  const context = contextOf({ ...observation, operation });
+  const planes = controlPlanes(context)
+    .filter(isKnown)
+    .filter(({ talos }) => talos.value.apiServerPort !== undefined);
+  const defragmenting = operation.status.keyRotation?.cleanup?.defragmenting;
+  const steady = planes.filter((plane) => !mayBeRestartingEtcd(context, plane) && plane.name !== defragmenting);
+  const etcd = memberFaults(steady);
+  const servers = steady
+    .filter((plane) => !(mayBeRestarting(context, plane) && isLatestChange(context, plane)))
+    .filter(({ name }) => !etcd.some(({ kind, node }) => kind === 'member' && node === name));
+  return {
+    etcd,
+    notReady: servers.flatMap(unreadiness).filter(({ isApiServer }) => isApiServer),
+    silentApiServers: servers.flatMap(silence),
+  };
+}
+
+/** A control plane's restart is over once another node has changed, or the stage has ended. */
+function isLatestChange({ status }: Context, { name }: KnownMachine): boolean {
+  const own = status.applied.find(({ machine }) => machine === name)?.appliedAt ?? '';
+  const others = [status.stageStartedAt, status.etcdRestartedAt, ...status.applied.map(({ appliedAt }) => appliedAt)];
+  return others.every((time = '') => time <= own);
+}
+
+function silence({ name, apiServer }: MachineObservation): NonNullable<Components['silentApiServers']> {
+  return apiServer?.known === false ? [{ name, error: apiServer.message }] : [];
 }
 
 /** Whether this is a Node. If the Nodes cannot be listed, a drift report has endpoint addresses in their place. */
@@ -39,15 +73,19 @@ function runsSettledEtcd({ role, talos: { value } }: KnownMachine): boolean {
   return role === 'controlplane' && value.apiServerPort !== undefined && !value.etcdRestart?.isDue;
 }
 
-function etcdFaults(observation: Observation, asked: readonly KnownMachine[]): EtcdFault[] {
+function memberFaults(asked: readonly KnownMachine[]): EtcdFault[] {
   const faults = asked.flatMap((machine) => {
     const blocker = memberFault(machine);
     return blocker === undefined ? [] : [faultOn(machine, blocker)];
   });
   // Every member reports the same alarms.
   const alarm = faults.find(({ kind }) => kind === 'alarm');
-  if (faults.length > 0) return faults.filter((each) => each.kind !== 'alarm' || each === alarm);
-  if (observation.machinesIncomplete !== undefined) return [];
+  return faults.filter((each) => each.kind !== 'alarm' || each === alarm);
+}
+
+function etcdFaults(observation: Observation, asked: readonly KnownMachine[]): EtcdFault[] {
+  const faults = memberFaults(asked);
+  if (faults.length > 0 || observation.machinesIncomplete !== undefined) return faults;
   const cutOff = new Set(observation.machines.map(({ name }) => name));
   for (const { name } of asked) cutOff.delete(name);
   const blocker = etcdIsWhole({ ...contextOf(observation), cutOff });

@@ -21,7 +21,7 @@ import type { LogPace } from '../workloads/log-pace.ts';
 import { judgeWorkloads } from '../workloads/outcomes.ts';
 import { assess } from './assess.ts';
 import { withCauses } from './causes.ts';
-import { componentsOf, isListed } from './components.ts';
+import { componentsDuring, componentsOf, isListed } from './components.ts';
 import { driftOf } from './drift.ts';
 import type { Compared, Stored } from './facts.ts';
 import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
@@ -70,6 +70,8 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
   const drifted = report ? repairOf(report).secrets : secrets.drift;
   const operations = await store.listOperations();
+  // This copy was read after the nodes, so it records every restart that they show.
+  const running = operations.find(({ metadata }) => metadata.uid === stored.underWay?.metadata.uid) ?? stored.underWay;
   // Fall back to the endpoints if no Node is listed, as when no control plane accepts the store's credentials.
   const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
   const order = await readOutdated(store, view.session, answering, { drift: drifted });
@@ -86,8 +88,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
-    // Ignore readiness during an operation: it restarts API servers and nodes, and reports any that stay down.
-    ...(stored.underWay ? { notReady: [] } : componentsOf(seen)),
+    ...(running ? componentsDuring(seen, running) : componentsOf(seen)),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
