@@ -121,6 +121,9 @@ export interface NodeState {
   createdAt: number;
 }
 
+/** What a config can stop. Without `etcd-client`, etcd runs, but Talos's calls to it and its health check fail. */
+export type Stoppable = 'etcd' | 'etcd-client' | 'kube-apiserver' | 'kubelet';
+
 /** One machine of a simulated cluster. */
 export interface SimMachine {
   readonly name: string;
@@ -145,6 +148,10 @@ export interface SimMachine {
   /** Whether the node's STATE partition is full, so that nothing can be written to it. */
   isStateFull: boolean;
   readonly hardware: Hardware;
+  /** What cannot run with the node's config; see `bad-config.ts`. */
+  stoppedByConfig?: Stoppable | undefined;
+  /** Called when Talos has loaded a config, after an apply or at boot. */
+  onConfigLoaded?: () => void;
   /** How far the node's clock is ahead of the true time. Negative if it is behind. */
   clockAheadMs: number;
   /** The virtual time from which apid's certificate is valid: the time of signing, by the signer's clock. */
@@ -211,7 +218,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
   const taken = materialOf(view, minorOf(seed));
   const first = isNew ? seed.number * APART : 1;
   const running = (): Running => ({ instance: first, startedAt: now, isRunning: true, readyAt: 0 });
-  const kubernetes = taken.kubelet[0];
+  const kubernetes = view.kubernetes.issuing ?? taken.kubelet[0];
   const talos = taken.talos.accepted.at(-1);
   if (kubernetes === undefined || talos === undefined) throw new Error(`${name} trusts nothing`);
   const etcdPool = (taken.etcd?.bundle ?? []).map((each) => each.fingerprint);

@@ -20,7 +20,8 @@ const INSIST_MS = 5_000;
  * etcd is healthy, and a learner serves no reads.
  */
 export function startMember(world: World, machine: SimMachine, onVoting: () => void): void {
-  if (world.etcd.memberOf(machine) === undefined && !world.etcd.admit(machine)) {
+  const isStopped = machine.stoppedByConfig === 'etcd';
+  if (isStopped || (world.etcd.memberOf(machine) === undefined && !world.etcd.admit(machine))) {
     later(world, machine, ASK_AGAIN, () => startMember(world, machine, onVoting));
     return;
   }

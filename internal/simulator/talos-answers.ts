@@ -154,6 +154,8 @@ export function planeOf(machine: SimMachine, call: string): NonNullable<SimMachi
 /** Checks that the node's etcd can serve a call. @throws {Refusal} if it is absent, stopped or unhealthy */
 function servingEtcd(world: World, machine: SimMachine, call: string): void {
   if (!planeOf(machine, call).etcd.isRunning) throw refusal('refused', 'etcd is not running');
+  if (machine.stoppedByConfig === 'etcd-client')
+    throw refusal('refused', 'error building etcd client: x509: invalid ECDSA parameters');
   if (!world.etcd.isHealthy(machine)) throw refusal('timeout', 'context deadline exceeded');
 }
 
@@ -239,7 +241,8 @@ export function serviceFacts(world: World, machine: SimMachine): readonly Servic
     isKubeletHealthy: kubelet.isRunning ? world.clock.monotonic() >= kubelet.readyAt : undefined,
     etcd: etcd?.instance,
     isEtcdRunning: etcd?.isRunning === true,
-    isEtcdHealthy: etcd?.isRunning === true ? world.etcd.isHealthy(machine) : undefined,
+    isEtcdHealthy:
+      etcd?.isRunning === true ? world.etcd.isHealthy(machine) && machine.stoppedByConfig !== 'etcd-client' : undefined,
   });
 }
 

@@ -86,6 +86,7 @@ export function takeUp(world: World, machine: SimMachine): void {
   const changed = loadJoin(world, machine);
   if (changed('cluster-identity')) bump(machine, 'DiscoveryConfig');
   world.trace(`${machine.name} took its configuration`);
+  machine.onConfigLoaded?.();
   if (
     changed('talos-token') ||
     others.has('talos') ||
@@ -205,7 +206,7 @@ export function restartKubelet(world: World, machine: SimMachine): void {
   kubelet.isRunning = false;
   kubelet.readyAt = Number.POSITIVE_INFINITY;
   later(world, machine, world.timing.kubeletStart, () => {
-    if (kubelet.isRunning) return;
+    if (kubelet.isRunning || machine.stoppedByConfig === 'kubelet') return;
     kubelet.instance += 1;
     kubelet.startedAt = world.clock.now();
     kubelet.isRunning = true;
@@ -308,7 +309,7 @@ function startProcess(world: World, process: Running, random: Random): void {
 /** Starts a kube-apiserver container. It reads the files that Talos has rendered by now. */
 export function startApiServer(world: World, machine: SimMachine, random: Random): void {
   const { plane } = machine;
-  if (plane === undefined) return;
+  if (plane === undefined || machine.stoppedByConfig === 'kube-apiserver') return;
   startProcess(world, plane.apiServer, random);
   plane.apiServer.etcdPool = prints(machine.taken.etcd?.bundle ?? []);
   plane.apiServer.etcdLink = undefined;
@@ -396,6 +397,7 @@ export function powerOn(world: World, machine: SimMachine): void {
   if (machine.plane !== undefined) machine.plane.podsDue = false;
   renewApi(world, machine);
   world.trace(`${machine.name} up in boot ${machine.boot}`);
+  machine.onConfigLoaded?.();
   startServices(world, machine);
 }
 

@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint, type Mint } from '../../internal/simulator/index.ts';
 import { aimedAtAborts, aimedAtKeys, aimedAtLeaks, aimedAtRestarts } from './aimed-scenarios.ts';
+import { aimedAtConfigs } from './bad-config-scenarios.ts';
 import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { keySwarm } from './key-scenarios.ts';
 import { type Failure, KNOWN_LIMITS } from './known-limits.ts';
@@ -26,13 +27,14 @@ const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   'aimed-aborts': aimedAtAborts,
   'aimed-keys': aimedAtKeys,
   'aimed-leaks': aimedAtLeaks,
+  'aimed-configs': aimedAtConfigs,
 };
 
 /** The relative share of the search that each scenario type gets. Unlisted types get 1. */
 const SHARES: Readonly<Record<string, number>> = { 'aimed-restarts': 4, 'aimed-aborts': 2 };
 
 // Journeys (random sequences of user actions) have a separate search, with its own options and cluster.
-if (process.argv.slice(2).some((each) => /^(--journey|(--type=)?(controller-)?journeys)$/.test(each))) {
+if (process.argv.slice(2).some((each) => /^(--journey|(--type=)?(controller-)?(config-)?journeys)$/.test(each))) {
   await import('./journeys/search.ts');
   process.exit();
 }

@@ -68,6 +68,7 @@ export function createBudget(): Budget {
       const { what, at } = happening;
       happened.push(happening);
       if (PERMANENT.includes(what) || endOf(happening) - at > HEALS_WITHIN_MS) exceeded ??= what;
+      if (happening.what === 'bad-config' && happening.needsReboot) exceeded ??= 'a node needs a reboot';
       outageUntil = Math.max(outageUntil, endOf(happening) + (OUTAGE_MS[what] ?? Number.NEGATIVE_INFINITY));
     },
     update({ world, latest }) {

@@ -1,4 +1,5 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import { type BadConfig, breakOnChange } from '../../../internal/simulator/bad-config.ts';
 import { editConfiguration, setCutOff, startEtcd, stopEtcd } from '../../../internal/simulator/disturbances.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
@@ -19,6 +20,8 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'cut-off'; readonly machine: string; readonly forMs: number }
   /** etcd crashes on one control plane and stays down. The node's other services keep running. */
   | { readonly what: 'etcd-stop'; readonly machine: string; readonly forMs: number }
+  /** From now on, a change of the node's config stops one of its services until it is rolled back. */
+  | ({ readonly what: 'bad-config'; readonly machine: string } & BadConfig)
   /** Someone adds a comment to the node's config, or removes it again. */
   | { readonly what: 'edit'; readonly machine: string }
   /** Somebody adds a name to `machine.certSANs`. */
@@ -157,6 +160,9 @@ function happenTo(world: World, machine: SimMachine, happening: Happening): void
       return;
     case 'etcd-stop':
       crashEtcd(world, machine, happening.forMs);
+      return;
+    case 'bad-config':
+      breakOnChange(world, machine, happening);
       return;
     case 'edit':
       if (machine.isUp) editConfiguration(world, machine);

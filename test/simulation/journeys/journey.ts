@@ -1,4 +1,5 @@
 import type { Target } from '../../../api/v1alpha1/index.ts';
+import type { BadConfig } from '../../../internal/simulator/bad-config.ts';
 import type { GeneratedShape } from '../../../internal/simulator/configuration.ts';
 
 /** The variants of a simulated cluster. Each differs in one respect from what talosctl generates by default. */
@@ -56,6 +57,7 @@ export type Step =
    */
   | { readonly do: 'switch-store' | 'use-export' | 'restore-etcd' }
   | { readonly do: 'lose-store'; readonly importsExport?: boolean | undefined }
+  | ({ readonly do: 'bad-config'; readonly node: string } & BadConfig)
   | { readonly do: NodeEvent; readonly node: string };
 
 /** A test scenario: a cluster and a series of commands and incidents, after which the user follows Ichor's advice. */

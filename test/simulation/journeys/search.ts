@@ -1,6 +1,7 @@
 import '../../support/setup.ts';
 import { parseArgs } from 'node:util';
 import { Tally } from '../tally.ts';
+import { badConfigJourneyOf } from './bad-config.ts';
 import { journeyOf } from './draw.ts';
 import type { Journey } from './journey.ts';
 import { failuresOf, LIMITS } from './limits.ts';
@@ -30,7 +31,8 @@ const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 const endsAt = performance.now() + Number(values.seconds) * 1_000;
 const seeds = values.seed.split(',').map(Number);
 const mostRuns = values.journey ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
-const store = values.type === 'controller-journeys' ? 'controller' : undefined;
+const store = values.type.startsWith('controller-') ? 'controller' : undefined;
+const draw = values.type.endsWith('config-journeys') ? badConfigJourneyOf : journeyOf;
 // A replay fails on a known limit too, and so prints its story.
 const tally = new Tally(values.journey ? {} : LIMITS);
 let runs = 0;
@@ -39,7 +41,7 @@ const decisions = { choice: 0, restore: 0 };
 while (runs < mostRuns && tally.failed < Number(values.stop) && performance.now() < endsAt) {
   const journey: Journey = values.journey
     ? JSON.parse(values.journey)
-    : journeyOf(seeds[runs] ?? Number(seeds[0]) + runs, store);
+    : draw(seeds[runs] ?? Number(seeds[0]) + runs, store);
   const outcome = await travel(journey);
   runs += 1;
   if (outcome.decision !== undefined) decisions[outcome.decision] += 1;

@@ -1,5 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { breakOnChange } from '../../../internal/simulator/bad-config.ts';
 import { createBackups } from './backups.ts';
 import { type Ending, has, hasStarted, heldBy, isRefusal, type Result } from './checks/facts.ts';
 import { createDesk, explainOpen, type Verdict } from './desk.ts';
@@ -180,6 +181,8 @@ export async function takeSteps(
         );
       case 'power-on':
         return machines.powerOn();
+      case 'bad-config':
+        return breakOnChange(world, world.find(step.node), step);
       case 'change-token':
         return machines.changeToken();
       default:

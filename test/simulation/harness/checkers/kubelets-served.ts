@@ -28,7 +28,8 @@ export function kubeletsServed(): Checker {
         // Detect downtime by the boot ID too, because this check does not run while both the node and Ichor are down.
         const hasBooted = (boots.get(machine) ?? bootId) !== bootId;
         boots.set(machine, bootId);
-        if (hasBooted || !isAny || !isUp || isCutOff || awaitsApproval) awayAt.set(machine, now);
+        const isAway = !isUp || isCutOff || machine.stoppedByConfig === 'kubelet';
+        if (hasBooted || !isAny || isAway || awaitsApproval) awayAt.set(machine, now);
         if (!kubelet.isRunning) continue;
         const silentMs = now - Math.max(node.beatAt, awayAt.get(machine) ?? 0);
         if (silentMs > GRACE_MS)
