@@ -82,6 +82,9 @@ describe('searching a machine config for credentials that Ichor does not rotate'
     ['KubeAuthorizerConfig.kubeconfig', 'type: Webhook\nkubeconfig: k', 'type: RBAC'],
     ['KubeAuthenticationWebhookConfig.kubeconfig', 'kubeconfig: k', 'version: v1'],
     ['VirtualMachineConfig.guest.cloudInit.userData', 'guest: {cloudInit: {userData: u}}', 'guest: {cloudInit: {}}'],
+    ['BGPInstanceConfig.neighbors.*.authPassword', 'neighbors: [{}, {authPassword: p}]', 'neighbors: [{peerASN: 1}]'],
+    ['InlineDataVolumeConfig.files', 'files: {a: {contents: c}}', 'files: {}'],
+    ['KubeCredentialProviderConfig.configFiles', 'configFiles: [{name: a, content: c}]', 'configFiles: []'],
   ])('lists %s of Talos 1.15, but only if it is set', (path, set, unset) => {
     const withFields = (fields: string) => `${LEGACY}---\nkind: ${path.split('.')[0]}\n${fields}\n`;
 
