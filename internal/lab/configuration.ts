@@ -5,11 +5,10 @@ import {
   type Certificate,
   type CertificateAndKey,
   keyFits,
+  keyInUse,
   keyObjectOf,
   type PrivateKeyPem,
-  parsePrivateKey,
-  Secret,
-  scanCertificates,
+  scanCertificatesInUse,
 } from '../../pkg/pki/index.ts';
 
 /** A YAML mapping of a machine config. Every scalar is a string. */
@@ -91,10 +90,10 @@ export function caPemOf(configuration: FullConfiguration, target: CaTarget): CaP
  */
 export function signingCaOf(configuration: FullConfiguration, target: CaTarget): CertificateAndKey | undefined {
   const { certificates, key } = caPemOf(configuration, target);
-  const [certificate] = scanCertificates(certificates).certificates;
+  const [certificate] = scanCertificatesInUse(certificates).certificates;
   if (certificate === undefined || key === '') return undefined;
-  const pair = { certificate, key: Secret.of('private-key', key) };
   try {
+    const pair = { certificate, key: keyInUse(key, undefined, certificate) };
     return keyFits(certificate, pair.key) ? pair : undefined;
   } catch {
     // Treat a key that cannot be parsed as missing. Talos's own controllers cannot sign with such a key either.
@@ -107,7 +106,7 @@ export function privateKeysOf(configuration: FullConfiguration): readonly Privat
   const texts = [...CA_TARGETS.map((target) => caPemOf(configuration, target).key), serviceAccountKeyOf(configuration)];
   return texts.flatMap((text) => {
     try {
-      return text === '' ? [] : [parsePrivateKey(text)];
+      return text === '' ? [] : [keyInUse(text)];
     } catch {
       return [];
     }
@@ -127,13 +126,13 @@ export function acceptedServiceAccountKeys(configuration: FullConfiguration): re
   const listed = asList(accepted.publicKeys).map(asText);
   const own = serviceAccountKeyOf(configuration);
   if (own === '') return listed;
-  const key = createPublicKey(keyObjectOf(parsePrivateKey(own)));
+  const key = createPublicKey(keyObjectOf(keyInUse(own)));
   return [key.export({ type: 'spki', format: 'pem' }).toString(), ...listed];
 }
 
 /** The certificates of a PEM text; empty where there are none. */
 export function certificatesOf(pem: string): readonly Certificate[] {
-  return pem.trim() === '' ? [] : scanCertificates(pem).certificates;
+  return pem.trim() === '' ? [] : scanCertificatesInUse(pem).certificates;
 }
 
 function legacyCa(value: unknown): CaPem {

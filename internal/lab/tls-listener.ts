@@ -3,11 +3,11 @@ import { createServer as createTlsServer, type SecureContextOptions, type TLSSoc
 import {
   type Certificate,
   type CertificateAndKey,
-  certificateFromDer,
   toPkcs8,
   type VerifyReason,
   verifyChain,
 } from '../../pkg/pki/index.ts';
+import { servedChain } from '../../pkg/talos/transport/socket.ts';
 import { HOST_NETWORK, type LabNetwork, type Listener } from './network.ts';
 import { type AlertName, CIPHERS, sealedAlert } from './tls-alert.ts';
 import { type Wire, wireOver } from './wire.ts';
@@ -131,8 +131,9 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
       remoteAddress: { value: raw.remoteAddress },
       remotePort: { value: raw.remotePort },
     });
-    const certificate = asks ? peerOf(socket) : undefined;
-    const verdict = asks ? judge(certificate, material.accepts ?? [], now()) : undefined;
+    const chain = asks ? servedChain(socket) : [];
+    const [certificate] = chain;
+    const verdict = asks ? judge(chain, material.accepts ?? [], now()) : undefined;
     if (verdict !== undefined && material.isOptional !== true) {
       onRefusal?.(verdict.detail);
       // Defer the TLS alert, because it must follow the session tickets, which Node.js sends after this callback.
@@ -147,11 +148,6 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
   server.emit('connection', wire.stream);
 }
 
-function peerOf(socket: TLSSocket): Certificate | undefined {
-  const raw = socket.getPeerX509Certificate()?.raw;
-  return raw === undefined ? undefined : certificateFromDer(raw);
-}
-
 const BY_REASON: Readonly<Partial<Record<VerifyReason, AlertName>>> = {
   'no-roots': 'unknown-ca',
   'unknown-issuer': 'unknown-ca',
@@ -162,7 +158,7 @@ const BY_REASON: Readonly<Partial<Record<VerifyReason, AlertName>>> = {
 
 /** Verifies a client certificate and chooses the alert, as Go's `crypto/tls` does (`processCertsFromClient`). */
 function judge(
-  certificate: Certificate | undefined,
+  [certificate, ...intermediates]: readonly Certificate[],
   accepts: readonly Certificate[],
   now: number,
 ): { readonly alert: AlertName; readonly detail: string } | undefined {
@@ -171,6 +167,13 @@ function judge(
   }
   const found = verifyChain(certificate, accepts, { now, usage: 'client' });
   if (found.ok) return undefined;
+  const issuer = verifyChain(
+    certificate,
+    intermediates.filter(({ isCa }) => isCa),
+    { now, usage: 'client' },
+  );
+  const others = intermediates.filter((each) => issuer.ok && each !== issuer.root);
+  if (issuer.ok && judge([issuer.root, ...others], accepts, now) === undefined) return undefined;
   return {
     alert: BY_REASON[found.reason] ?? 'bad-certificate',
     detail: `tls: failed to verify certificate: ${found.message}`,
@@ -184,7 +187,8 @@ function contextOf({ served, behind = [], accepts }: TlsMaterial): SecureContext
     // These CAs only supply the names in the certificate request. `judge` does the verification.
     ca: (accepts ?? []).map(({ pem }) => pem),
     minVersion: 'TLSv1.3',
-    ciphers: CIPHERS,
+    // Go takes RSA keys from 1024 bits, which is OpenSSL's level 1.
+    ciphers: `${CIPHERS}:HIGH:@SECLEVEL=1`,
   };
 }
 

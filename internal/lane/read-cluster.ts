@@ -9,7 +9,7 @@ import {
   readApiServerHealth,
   whyNotReady,
 } from '../../pkg/kube/index.ts';
-import { parseCertificates, verifyChain } from '../../pkg/pki/index.ts';
+import { certificatesInUse, verifyChain } from '../../pkg/pki/index.ts';
 import { ETCD_CERTIFICATES, ETCD_ROOT, type TalosMachine } from '../../pkg/talos/index.ts';
 import type { Connections, Place } from './connections.ts';
 import type { EtcdPki, Machine, Readings } from './readings.ts';
@@ -73,7 +73,7 @@ export function createReadings(machines: readonly Machine[], connections: Connec
     etcdTrustFile: (machine) =>
       connections.talos(machine, async (client) => {
         const file = await client.readFile('/system/secrets/etcd/ca.crt', { deadlineMs: DEADLINE_MS });
-        return parseCertificates(file.toString('utf8'), `${machine.name}: ca.crt`).map((each) => each.fingerprint);
+        return certificatesInUse(file.toString('utf8'), `${machine.name}: ca.crt`).map((each) => each.fingerprint);
       }),
     etcdPki: (machine) => connections.talos(machine, etcdPki),
     etcdSnapshot: (machine, use) => connections.talos(machine, (client) => use(client.etcd.snapshot())),

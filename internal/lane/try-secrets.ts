@@ -7,6 +7,7 @@ import { acceptsToken, requestToken } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
 import { type Destination, dial, secured } from '../../pkg/net/index.ts';
 import {
+  type Certificate,
   type CertificateAndKey,
   claimsOf,
   etcdClientProfile,
@@ -17,6 +18,7 @@ import {
   signToken,
   talosAdminProfile,
   toPkcs8,
+  trusting,
 } from '../../pkg/pki/index.ts';
 import { DISCOVERY_CONFIG, probeTls, probeTrustd, TRUSTD_PORT } from '../../pkg/talos/index.ts';
 import type { Connections, ProxyFor } from './connections.ts';
@@ -66,7 +68,7 @@ export async function trySecrets(
   const { config } = await connections.talos(machine, (client) => client.configuration('active'));
   const server = {
     ...at('kubernetes', readApiServerPort(config.expose(), name)),
-    ca: current.kubernetes.certificate.pem,
+    ca: current.kubernetes.certificate,
   };
   const atApiServer = (target: Target, caller: () => Promise<Caller>): Promise<void> =>
     attempt(target, 'kube-apiserver', async () => reviewSelf(server, await caller()));
@@ -118,12 +120,12 @@ interface Caller {
 }
 
 /** Sends a SelfSubjectReview, which succeeds for any authenticated caller and fails for an anonymous one. */
-async function reviewSelf(server: Destination & { ca: string }, { client, headers }: Caller): Promise<Outcome> {
+async function reviewSelf(server: Destination & { ca: Certificate }, { client, headers }: Caller): Promise<Outcome> {
   const { host, port, ca } = server;
   const identity = client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() };
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const socket = await dial(server, signal);
-  const tls = await secured(connect({ socket, host, ca, ...identity }), signal);
+  const tls = await secured(connect({ socket, host, ...trusting([ca]), ...identity }), signal);
   const options = {
     host,
     port,

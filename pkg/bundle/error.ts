@@ -42,6 +42,8 @@ export class BundleError extends Error {
   readonly path: string;
   readonly line: number | undefined;
   readonly field: string | undefined;
+  /** The message without its place. */
+  readonly problem: string;
 
   constructor(kind: BundleErrorKind, place: Place, problem: string) {
     const position = place.line === undefined ? place.path : `${place.path}:${place.line}`;
@@ -50,5 +52,6 @@ export class BundleError extends Error {
     this.path = place.path;
     this.line = place.line;
     this.field = place.field;
+    this.problem = problem;
   }
 }

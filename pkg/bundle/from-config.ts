@@ -1,8 +1,8 @@
 import {
   type CertificateAndKey,
+  certificatesInUse,
   isIntermediate,
-  parseCertificates,
-  parsePrivateKey,
+  keyInUse,
   parseServiceAccountKey,
   Secret,
 } from '../pki/index.ts';
@@ -100,10 +100,10 @@ function createSource(config: string, file: string, midRotation = false): Source
         const certificates = text(`${path}.cert`) ?? decoded(`${path}.crt`);
         const key = text(`${path}.cert`) === undefined ? decoded(`${path}.key`) : text(`${path}.key`);
         if (certificates === undefined || key === undefined) continue;
-        const [certificate, another] = parseCertificates(certificates, `${file}: ${path}`);
+        const [certificate, another] = certificatesInUse(certificates, `${file}: ${path}`);
         const isChain = certificate && isIntermediate(certificate) && another?.subject === certificate.issuer;
         if (certificate !== undefined && (another === undefined || midRotation || isChain))
-          return { certificate, key: parsePrivateKey(Secret.of('private-key', key), `${file}: ${path}`) };
+          return { certificate, key: keyInUse(key, `${file}: ${path}`, certificate) };
         throw new BundleError(
           'unsupported',
           { path: file, field: path },

@@ -1,14 +1,16 @@
 import {
   type CertificateAndKey,
+  certificatesInUse,
   KEY_ALGORITHMS,
   keyFits,
+  keyInUse,
   keyTypeName,
-  keyTypeOf,
   PkiError,
   parseCertificates,
-  parsePrivateKey,
   parseServiceAccountKey,
   type ServiceAccountKey,
+  scanCertificatesInUse,
+  signerTypeOf,
 } from '../pki/index.ts';
 import { BundleError, type Place } from './error.ts';
 
@@ -19,35 +21,31 @@ export interface PlacedPem {
 }
 
 /**
- * Parses a CA, which must be exactly one CA certificate and the matching private key.
+ * Parses a CA, which must be exactly one certificate and the matching private key. It takes whatever a cluster may run
+ * with. `successorProblems` has the rules for a new CA.
  * Errors: {@link BundleError} `malformed`, `mismatch` or `unsupported`, at the location of the invalid text.
  */
 export function readCa(texts: { readonly certificate: PlacedPem; readonly key: PlacedPem }): CertificateAndKey {
-  const [certificate, ...chain] = placed(texts.certificate.at, () => parseCertificates(texts.certificate.pem));
+  const { pem, at } = texts.certificate;
+  const isWhole = scanCertificatesInUse(pem).problems.length === 0;
+  const [certificate, ...chain] = placed(at, () => (isWhole ? certificatesInUse(pem) : parseCertificates(pem)));
   if (certificate === undefined || chain.length > 0) {
     const problem = `expected exactly one certificate, found ${chain.length + 1}. Keep only the CA itself: the nodes would trust every CA that its root has issued`;
-    throw new BundleError('malformed', texts.certificate.at, problem);
+    throw new BundleError('malformed', at, problem);
   }
-  // An RSA key of an unusual size can still be replaced.
-  if (keyTypeOf(certificate.algorithm) === undefined && !/^rsa-\d/.test(keyTypeName(certificate))) {
+  if (signerTypeOf(certificate.algorithm) === undefined) {
     const problem = `the CA has a key of the type ${keyTypeName(certificate)}, which Ichor cannot use. It supports ${KEY_ALGORITHMS.join(', ')}`;
-    throw new BundleError('unsupported', texts.certificate.at, problem);
+    throw new BundleError('unsupported', at, problem);
   }
-  const key = placed(texts.key.at, () => parsePrivateKey(texts.key.pem));
-  if (!certificate.isCa) {
-    throw new BundleError(
-      'malformed',
-      texts.certificate.at,
-      `the certificate ${certificate.fingerprint} is not a CA (basic constraints)`,
-    );
-  }
-  const ca = { certificate, key };
+  if (Number.isNaN(certificate.notBefore + certificate.notAfter))
+    throw new BundleError('malformed', at, 'the validity of the certificate is not a pair of valid times');
+  const ca = { certificate, key: placed(texts.key.at, () => keyInUse(texts.key.pem, undefined, certificate)) };
   checkFits(ca, texts.key.at);
   return ca;
 }
 
 /** Throws if the key does not match its certificate. */
-export function checkFits(ca: CertificateAndKey, at: Place): void {
+function checkFits(ca: CertificateAndKey, at: Place): void {
   if (placed(at, () => keyFits(ca.certificate, ca.key))) return;
   throw new BundleError(
     'mismatch',

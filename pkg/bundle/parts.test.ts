@@ -47,3 +47,12 @@ describe('building a bundle from individual secrets', () => {
     expect((await openBundle(written, { path: 'secrets.yaml', passphrase })).bundle.clusterId).toBe(bundle.clusterId);
   });
 });
+
+it('names the origin of invalid parts, and no line of a file that was never written', async () => {
+  const { bundle } = await aBundleDocument();
+  const parts = { ...bundle, etcd: { ...bundle.etcd, key: bundle.kubernetes.key } };
+
+  expect(() => bundleFromParts(parts, { path: 'secrets.yaml', source: 'cp1' })).toThrow(
+    /^cp1: certs.etcd.key: the key does not match/,
+  );
+});

@@ -1,7 +1,8 @@
-import { CA_TARGETS, caOf, type SecretsBundle } from './bundle.ts';
+import { caOf, type SecretsBundle } from './bundle.ts';
 import { type BundleDocument, documentOf } from './document.ts';
+import { BundleError } from './error.ts';
 import { CAS_IN_FILE_ORDER, type FieldPath, TALOSCTL_LAYOUT } from './layout.ts';
-import { checkFits, encodePem } from './material.ts';
+import { encodePem } from './material.ts';
 
 /** The secrets for a new bundle, taken from a control plane config or from another tool's files. */
 export type BundleParts = SecretsBundle;
@@ -10,16 +11,22 @@ export type BundleParts = SecretsBundle;
  * Writes a bundle in the layout and order of `talosctl gen secrets`, then parses it, so that incomplete parts are
  * refused like a broken file. A caller that takes the parts from a machine config must pass only the CAs and keys that
  * sign, never those that are only accepted.
+ *
+ * @param source what errors call the origin of the parts, if no file has `path` yet.
  */
-export function bundleFromParts(parts: BundleParts, { path }: { readonly path: string }): BundleDocument {
-  for (const target of CA_TARGETS)
-    checkFits(caOf(parts, target), { path, field: TALOSCTL_LAYOUT.cas[target].key.join('.') });
-  return documentOf({
-    path,
-    plain: new TextEncoder().encode(renderTree(bundleFields(parts))),
-    protection: undefined,
-    original: undefined,
-  });
+export function bundleFromParts(
+  parts: BundleParts,
+  { path, source = path }: { readonly path: string; readonly source?: string },
+): BundleDocument {
+  const plain = new TextEncoder().encode(renderTree(bundleFields(parts)));
+  try {
+    return documentOf({ path, plain, protection: undefined, original: undefined });
+  } catch (error) {
+    // The line is one of a text that nobody has seen.
+    if (error instanceof BundleError)
+      throw new BundleError(error.kind, { path: source, field: error.field }, error.problem);
+    throw error;
+  }
 }
 
 /** Every field of a bundle, in the layout and order of `talosctl gen secrets`. Exposes the keys. */

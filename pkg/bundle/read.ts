@@ -1,4 +1,4 @@
-import { type CaTarget, type CertificateAndKey, Secret, type ServiceAccountKey } from '../pki/index.ts';
+import { actsAsCa, type CaTarget, type CertificateAndKey, Secret, type ServiceAccountKey } from '../pki/index.ts';
 import type { SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
 import type { BundlePlace, FieldPath } from './layout.ts';
@@ -7,11 +7,9 @@ import { identityOr } from './placeholders.ts';
 import { lineNear, maskedValue, type Value } from './source.ts';
 import { decodeBase64, optionalValue, requiredValue } from './values.ts';
 
-/** The Kubernetes bootstrap token format. Talos generates the trustd token in it too, but accepts any text there. */
-const TOKEN = /^[0-9a-z]{6}\.[0-9a-z]{16}$/;
-
 /**
- * Reads and checks every value of a bundle. With `fillsIdentity`, a file without a cluster identity gets a placeholder.
+ * Reads every value of a bundle, and refuses only what no cluster runs with. With `fillsIdentity`, a file without a
+ * cluster identity gets a placeholder.
  * Errors: {@link BundleError} at the first wrong value.
  */
 export function readBundle(place: BundlePlace, { fillsIdentity = false } = {}): SecretsBundle {
@@ -20,7 +18,7 @@ export function readBundle(place: BundlePlace, { fillsIdentity = false } = {}): 
   const secretbox = encryptionSecret(place, layout.secretbox);
   const aescbc = encryptionSecret(place, layout.aescbc);
   const identity = lacksIdentity(place) && fillsIdentity ? undefined : readIdentity(place);
-  const bootstrapToken = readBootstrapToken(place);
+  const bootstrapToken = Secret.of('token', requiredValue(place, layout.bootstrapToken).text);
   const trustdToken = Secret.of('token', requiredValue(place, layout.trustdToken).text);
   const talos = ca('talos');
   return {
@@ -52,22 +50,8 @@ function readIdentity(place: BundlePlace): Pick<SecretsBundle, 'clusterId' | 'cl
       'is missing or empty, and so is cluster.secret. If the cluster has no identity, pass this file to ichor cluster import with --secrets, which adds one',
     );
   }
-  return { clusterId: requiredValue(place, layout.clusterId).text, clusterSecret: readClusterSecret(place) };
-}
-
-function readClusterSecret(place: BundlePlace): Secret<'cluster-secret'> {
-  const value = requiredValue(place, place.layout.clusterSecret);
-  const { length } = decodeBase64(value.text, failAt(place, value));
-  if (length !== 32) throw failAt(place, value)(`decodes to ${length} bytes; expected 32`);
-  return Secret.of('cluster-secret', value.text);
-}
-
-function readBootstrapToken(place: BundlePlace): Secret<'token'> {
-  const value = requiredValue(place, place.layout.bootstrapToken);
-  if (!TOKEN.test(value.text)) {
-    throw failAt(place, value)('is not a valid token; expected the form abcdef.0123456789abcdef');
-  }
-  return Secret.of('token', value.text);
+  const clusterSecret = Secret.of('cluster-secret', requiredValue(place, layout.clusterSecret).text);
+  return { clusterId: requiredValue(place, layout.clusterId).text, clusterSecret };
 }
 
 function encryptionSecret(place: BundlePlace, field: FieldPath): Secret<'encryption-key'> | undefined {
@@ -83,10 +67,16 @@ function readBundleCa(place: BundlePlace, target: CaTarget): CertificateAndKey {
   const fields = place.layout.cas[target];
   const certificate = pemValue(place, fields.certificate);
   const key = pemValue(place, fields.key);
-  return readCa({
+  const ca = readCa({
     certificate: { pem: certificate.pem, at: atOf(place, certificate.value) },
     key: { pem: key.pem, at: atOf(place, key.value) },
   });
+  // A cluster runs even if nothing accepts what its aggregator CA signs.
+  if (actsAsCa(ca.certificate) || target === 'kubernetes-aggregator') return ca;
+  throw failAt(
+    place,
+    certificate.value,
+  )(`the certificate ${ca.certificate.fingerprint} is not a CA (basic constraints)`);
 }
 
 function readBundleServiceAccount(place: BundlePlace): ServiceAccountKey {

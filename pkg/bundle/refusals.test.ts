@@ -60,18 +60,6 @@ describe('opening an invalid bundle', () => {
       'secrets.yaml:6: secrets.secretboxencryptionsecret: decodes to 3 bytes; expected 32',
     ],
     [
-      'a short cluster secret',
-      () => fixture().replace(/ {4}secret: .*/, '    secret: AAAA'),
-      'malformed',
-      'secrets.yaml:3: cluster.secret: decodes to 3 bytes; expected 32',
-    ],
-    [
-      'a bad bootstrap token, which Kubernetes would not take',
-      () => fixture().replace('9dpklt.', '9DPKLT.'),
-      'malformed',
-      'secrets.yaml:5: secrets.bootstraptoken: is not a valid token; expected the form abcdef.0123456789abcdef',
-    ],
-    [
       'a key that is not base64',
       () => fixture().replace(/( {4}os:\n.*\n {8}key: ).*/, '$1a%b'),
       'malformed',
@@ -234,4 +222,11 @@ describe('a bundle without an encryption key', () => {
   it('opens, because Talos requires one only from 1.14', async () => {
     expect(await refusal(fixture().replace(/ {4}secretbox.*\n/, ''))).toEqual({ kind: 'none', message: 'opened' });
   });
+});
+
+it.each([
+  ['a short cluster secret', fixture().replace(/ {4}secret: .*/, '    secret: AAAA')],
+  ['a bootstrap token that Kubernetes would not take', fixture().replace('9dpklt.', '9DPKLT.')],
+])('a bundle with %s opens, because Talos validates neither', async (_what, text) => {
+  expect(await refusal(text)).toEqual({ kind: 'none', message: 'opened' });
 });

@@ -53,6 +53,12 @@ describe('a user-supplied bundle to rotate to', async () => {
       /^secrets.bootstraptoken: keeps the token ID/,
       { bootstrapToken: Secret.of('token', `${current.bootstrapToken.expose().slice(0, 7)}0123456789abcdef`) },
     ],
+    [
+      /^secrets.bootstraptoken: is not a valid token/,
+      { bootstrapToken: Secret.of('token', 'ABCDEF.0123456789abcdef') },
+    ],
+    [/^cluster.secret: decodes to 3 bytes; expected 32/, { clusterSecret: Secret.of('cluster-secret', 'AAAA') }],
+    [/^cluster.secret: is not standard base64/, { clusterSecret: Secret.of('cluster-secret', `${'_'.repeat(43)}=`) }],
     [/^cluster.id: is unchanged/, { clusterId: current.clusterId }],
     [/^cluster.secret: is unchanged/, { clusterSecret: current.clusterSecret }],
   ])('is refused with %s', (expected, change) => {

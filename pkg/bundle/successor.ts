@@ -3,6 +3,8 @@ import {
   type CaTarget,
   hasNameConstraints,
   isIntermediate,
+  isKeyAlgorithm,
+  keyAlgorithm,
   keyFamily,
   keyTypeOf,
   lintRotation,
@@ -10,6 +12,7 @@ import {
 import { CA_TARGETS, caOf, type SecretsBundle } from './bundle.ts';
 import { type BundleTarget, differingTargets } from './difference.ts';
 import { TALOSCTL_LAYOUT } from './layout.ts';
+import { unreadableInGo } from './readable.ts';
 
 /** Why one secret of a bundle cannot replace the current one. */
 export interface SuccessorProblem {
@@ -24,6 +27,8 @@ const LEAST_LIFETIME_DAYS = 7;
 
 /** The allowed form of a Talos token. It is sent as gRPC metadata, which takes only printable ASCII. */
 const TALOS_TOKEN = /^[!-~]{16,256}$/;
+/** The form that Kubernetes requires of a bootstrap token. Talos validates none. */
+const BOOTSTRAP_TOKEN = /^[0-9a-z]{6}\.[0-9a-z]{16}$/;
 const CLUSTER_ID = /^[!-~]{1,256}$/;
 
 /** The field of a bundle that holds a secret. */
@@ -46,7 +51,7 @@ export function fieldOf(target: BundleTarget): string {
 /** Validates each secret in which `next` differs from `current`, without contacting any node. */
 export function successorProblems(current: SecretsBundle, next: SecretsBundle, now: number): SuccessorProblem[] {
   return differingTargets(current, next).flatMap((target) =>
-    problemsOf(target, { current, next, now })
+    [...problemsOf(target, { current, next, now }), ...unreadableInGo(next, target)]
       .filter((found) => found !== false)
       .map((found) =>
         typeof found === 'string' ? { target, field: fieldOf(target), problem: found } : { target, ...found },
@@ -69,6 +74,7 @@ function problemsOf(target: BundleTarget, change: Change): Found[] {
       return encryptionProblems(change);
     case 'service-account':
       return [
+        !isKeyAlgorithm(keyAlgorithm(next.serviceAccount.privateKey)) && 'must have 2048, 3072 or 4096 bits',
         CA_TARGETS.some((ca) =>
           [current, next].some(
             (each) => caOf(each, ca).certificate.publicKeyFingerprint === next.serviceAccount.fingerprint,
@@ -81,6 +87,8 @@ function problemsOf(target: BundleTarget, change: Change): Found[] {
       ];
     case 'bootstrap-token':
       return [
+        !BOOTSTRAP_TOKEN.test(next.bootstrapToken.expose()) &&
+          'is not a valid token; expected the form abcdef.0123456789abcdef',
         bootstrapTokenId(next.bootstrapToken) === bootstrapTokenId(current.bootstrapToken) &&
           'keeps the token ID before the dot. Talos never updates the Secret of an ID, so the old token would stay valid',
       ];
@@ -128,10 +136,16 @@ function encryptionProblems({ current, next }: Change): Found[] {
   const bytes = Buffer.from(key.expose(), 'base64');
   const held = [current.secretboxEncryptionSecret, current.aescbcEncryptionSecret];
   return [
-    bytes.length !== 32 && `decodes to ${bytes.length} bytes; expected 32`,
+    keyBytesProblem(key.expose()),
     held.some((each) => each && bytes.equals(Buffer.from(each.expose(), 'base64'))) &&
       'is one of the current encryption keys. To drop the aescbc key, supply a new key',
   ];
+}
+
+function keyBytesProblem(base64: string): Found {
+  const { length } = Buffer.from(base64, 'base64');
+  if (length !== 32) return `decodes to ${length} bytes; expected 32`;
+  return !/^[A-Za-z0-9+/]{43}=$/.test(base64.replaceAll(/[\r\n]/g, '')) && 'is not standard base64';
 }
 
 function identityProblems({ current, next }: Change): Found[] {
@@ -141,6 +155,7 @@ function identityProblems({ current, next }: Change): Found[] {
     Buffer.from(clusterSecret.expose(), 'base64').toString('hex'),
   );
   return [
+    keyBytesProblem(next.clusterSecret.expose()),
     next.clusterId === current.clusterId && { field, problem },
     old === fresh && problem,
     !CLUSTER_ID.test(next.clusterId) && {

@@ -3,7 +3,7 @@ import { checkServerIdentity, createSecureContext } from 'node:tls';
 import type { CallOptions, ChannelCredentials, ClientUnaryCall, Metadata, ServiceError } from '@grpc/grpc-js';
 import type { KVClient } from '../../proto/generated/etcd/kv.ts';
 import { type Destination, joinAddress, parseProxy, tunnel } from '../net/index.ts';
-import { type Certificate, type CertificateAndKey, toPkcs8, writeCertificates } from '../pki/index.ts';
+import { type Certificate, type CertificateAndKey, toPkcs8, trusting } from '../pki/index.ts';
 
 /** The client port of one etcd member. */
 export interface EtcdEndpoint {
@@ -41,9 +41,7 @@ export async function connect(endpoint: EtcdEndpoint): Promise<KVClient> {
   const { ChannelCredentials } = await loadGrpc();
   const { KVClient } = await import('../../proto/generated/etcd/kv.ts');
   const context = createSecureContext({
-    ca: writeCertificates(trust),
-    // Accept an intermediate CA as a trust anchor, as Go's TLS library does.
-    allowPartialTrustChain: true,
+    ...trusting(trust),
     key: toPkcs8(credentials.key).expose(),
     cert: credentials.certificate.pem,
   });

@@ -101,13 +101,19 @@ function readIssuing(access: Access, { shape, map, path, issuingKey }: CaLocatio
   }
   const field: ScalarField = { scalar, path: certificatePath };
   const pem = shape.read(access, field);
+  // A certificate that is repeated still is the one that signs.
+  const certificates = [
+    ...new Map(certificatesIn(access, field, pem).map((each) => [each.fingerprint, each])).values(),
+  ];
   return {
-    certificates: certificatesIn(access, field, pem),
+    certificates,
     hasKey: keyField !== undefined,
     keyFingerprint: () =>
       keyField === undefined
         ? undefined
-        : access.once(keyField.path, () => keyFingerprintIn(access, keyField, shape.read(access, keyField))),
+        : access.once(keyField.path, () =>
+            keyFingerprintIn(access, keyField, shape.read(access, keyField), certificates[0]),
+          ),
     line: placeAt(access.config, scalar.range[0]).line ?? 1,
     set: (next, key) => [
       ...access.changes.setScalar(scalar, shape.write(next)),

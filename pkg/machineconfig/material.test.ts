@@ -57,11 +57,12 @@ describe('reading a certificate field of a machine config', () => {
     );
   });
 
-  it('accepts a repeated certificate, but refuses a private key', () => {
+  it('skips a repeated certificate and other blocks, but refuses a private key alone', () => {
     const { pem } = material.talos.certificate;
 
     expect(readMachineConfig(withCertificate(base64(pem + pem))).talos.issuing?.pem).toBe(pem);
-    expect(refusal(withCertificate(base64(`${pem}${material.talos.key.expose()}`)))).toMatch(
+    expect(refusal(withCertificate(base64(pem + material.talos.key.expose())))).toBeUndefined();
+    expect(refusal(withCertificate(base64(material.talos.key.expose())))).toMatch(
       /^bad-value: cp-1, machine\.ca\.crt: .*PRIVATE KEY/,
     );
   });

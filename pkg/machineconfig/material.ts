@@ -3,12 +3,12 @@ import {
   type Certificate,
   type Fingerprint,
   keyFingerprint,
+  keyInUse,
   PkiError,
   type PublicKey,
-  parsePrivateKey,
   parsePublicKeys,
   Secret,
-  scanCertificates,
+  scanCertificatesInUse,
 } from '../pki/index.ts';
 import type { Access } from './access.ts';
 import { MachineConfigError } from './error.ts';
@@ -41,7 +41,7 @@ export function fromBase64(access: Access, field: ScalarField): string {
 }
 
 /**
- * Every certificate in a field, in order. Duplicates are allowed. A broken block or one of another type is refused,
+ * Every certificate in a field, in order. Duplicates and other blocks are allowed. A broken certificate is refused,
  * because Go would drop it silently.
  *
  * @throws {MachineConfigError} `bad-value` with the line of the field.
@@ -49,8 +49,8 @@ export function fromBase64(access: Access, field: ScalarField): string {
 export function certificatesIn(access: Access, field: ScalarField, pem: string): Certificate[] {
   const blocks = pem.split(/(?<=-----END CERTIFICATE-----\n)/).map((block) => access.known.certificates.get(block));
   if (blocks.every((block) => block !== undefined)) return blocks;
-  const { certificates, problems } = scanCertificates(pem);
-  const [problem] = problems.filter(({ kind }) => kind !== 'duplicate');
+  const { certificates, problems } = scanCertificatesInUse(pem);
+  const [problem] = problems;
   if (problem !== undefined) throw badValue(access, field, problem.message);
   return [...certificates];
 }
@@ -60,10 +60,15 @@ export function certificatesIn(access: Access, field: ScalarField, pem: string):
  *
  * @throws {MachineConfigError} `bad-value` if the text is not a private key. The error contains no key bytes.
  */
-export function keyFingerprintIn(access: Access, field: ScalarField, pem: string): Fingerprint {
+export function keyFingerprintIn(
+  access: Access,
+  field: ScalarField,
+  pem: string,
+  certificate?: Certificate,
+): Fingerprint {
   const held = Secret.of('private-key', pem);
   const known = access.known.keys.find(({ key }) => key.equals(held));
-  return known?.fingerprint ?? translated(access, field, () => keyFingerprint(parsePrivateKey(held)));
+  return known?.fingerprint ?? translated(access, field, () => keyFingerprint(keyInUse(held, undefined, certificate)));
 }
 
 /**

@@ -74,7 +74,8 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
 }
 
 /**
- * The algorithm for the successor of a CA: its own, or RSA 4096 for a shorter RSA key of an unusual size.
+ * The algorithm for the successor of a CA: its own, RSA 4096 for a shorter RSA key of an unusual size, or P-256 for
+ * P-224.
  *
  * @throws {PkiError} `unsupported` if Ichor could only generate a weaker key, or one of another type.
  */
@@ -82,6 +83,7 @@ export function successorAlgorithm(old: Certificate): KeyAlgorithm {
   const { algorithm } = old;
   if (isKeyAlgorithm(algorithm)) return algorithm;
   if (Number(/^other:rsa-(\d+)$/.exec(algorithm)?.[1]) < 4096) return 'rsa-4096';
+  if (algorithm === 'other:secp224r1') return 'ecdsa-p256';
   throw new PkiError(
     'unsupported',
     `Ichor cannot generate a key of the type ${keyTypeName(old)}, and does not replace one with a weaker key`,

@@ -44,6 +44,8 @@ export interface Certificate {
 export interface CertificateAndKey {
   readonly certificate: Certificate;
   readonly key: PrivateKeyPem;
+  /** The further certificates that a client presents, as the user's file lists them. */
+  readonly intermediates?: readonly Certificate[];
 }
 
 /**
@@ -134,6 +136,11 @@ function scanBundle(pem: string): BundleScan {
     problems.push({ kind: 'empty', line: 1, message: 'expected at least one certificate, found none' });
   }
   return { certificates, problems: problems.sort((a, b) => a.line - b.line) };
+}
+
+/** The certificates that the holder of a key presents, its own first. */
+export function chainOf({ certificate, intermediates = [] }: CertificateAndKey): Certificate[] {
+  return [certificate, ...intermediates];
 }
 
 /** Writes a bundle in the given order, each block as it was read, a newline after every block. */

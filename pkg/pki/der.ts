@@ -68,3 +68,12 @@ function octetAt(bytes: Uint8Array, offset: number): number {
   if (octet === undefined) throw new RangeError(`DER ends at offset ${offset}`);
   return octet;
 }
+
+/** Encodes one DER value whose content is `parts`, one after the other. */
+export function writeDer(tag: number, ...parts: readonly Uint8Array[]): Buffer {
+  const content = Buffer.concat(parts);
+  const length: number[] = [];
+  for (let rest = content.length; rest > 0; rest >>>= 8) length.unshift(rest & 0xff);
+  const header = content.length < 0x80 ? [tag, content.length] : [tag, 0x80 | length.length, ...length];
+  return Buffer.concat([Uint8Array.from(header), content]);
+}

@@ -60,6 +60,11 @@ describe('an encryption key', () => {
     expect(() => parseEncryptionKey('secretbox', 'key1', bytes(20))).toThrow(invalid);
   });
 
+  it('may have a line break or spare bits, which kube-apiserver ignores', () => {
+    for (const text of [`${bytes(32)}\n`, bytes(32).replace('c=', 'd=')])
+      expect(parseEncryptionKey('secretbox', 'key1', text).secret.expose()).toBe(text);
+  });
+
   it('is refused with a message that gives the location and cause, but never the key', () => {
     expect(() => parseEncryptionKey('aescbc', 'key1', bytes(20), 'cp-1.yaml')).toThrow(
       'cp-1.yaml: aescbc key key1: expected 16, 24, or 32 bytes, found 20',
@@ -73,7 +78,7 @@ describe('an encryption key', () => {
     expect(() => createEncryptionKey('secretbox', 'a:b')).toThrow(
       '"a:b" is not a valid encryption key name: it contains a colon',
     );
-    for (const text of [`${bytes(32)}\n`, bytes(32).slice(0, -1), bytes(32).replace('c=', 'd='), 'not base64!']) {
+    for (const text of [`${bytes(32)} `, bytes(32).slice(0, -1), 'not base64!']) {
       expect(() => parseEncryptionKey('secretbox', 'key1', text)).toThrow(
         /^secretbox key key1: expected standard base64$/,
       );

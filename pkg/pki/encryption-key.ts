@@ -53,8 +53,9 @@ export function parseEncryptionKey(
   const text = typeof base64 === 'string' ? base64 : base64.expose();
   if (name === '') throw new PkiError('invalid-key', `a ${provider} key has no name`, { where });
   const bytes = Buffer.from(text, 'base64');
-  // Node ignores invalid base64 characters, so check that encoding the bytes again gives the same text.
-  if (bytes.toString('base64') !== text) {
+  // Node ignores invalid base64 characters. Go ignores only line breaks, and the spare bits of the last character.
+  const compact = text.replaceAll(/[\r\n]/g, '');
+  if (compact.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(compact)) {
     throw new PkiError('invalid-key', `${provider} key ${name}: expected standard base64`, { where });
   }
   const lengths = LENGTHS[provider];

@@ -7,6 +7,7 @@ export {
   type CertificateAlgorithm,
   type CertificateAndKey,
   certificateFromDer,
+  chainOf,
   type Fingerprint,
   type KeyAlgorithm,
   parseCertificate,
@@ -23,7 +24,10 @@ export {
   parseEncryptionKey,
 } from './encryption-key.ts';
 export { PkiError, type PkiErrorDetails, type PkiErrorKind } from './errors.ts';
+export { certificateFault } from './go-certificate.ts';
+export { keyFault } from './go-key.ts';
 export { type CaSource, type ImportCaOptions, importCa } from './import.ts';
+export { certificatesInUse, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
 export {
   bootstrapTokenId,
   type ClusterIdentity,
@@ -39,7 +43,7 @@ export {
   type TokenProbe,
 } from './join-secrets.ts';
 export { isJwsOf, type Jws, signJws } from './jws.ts';
-export { isKeyAlgorithm, KEY_ALGORITHMS, KEY_TYPES, type KeyType, keyTypeOf } from './key-types.ts';
+export { isKeyAlgorithm, KEY_ALGORITHMS, KEY_TYPES, type KeyType, keyTypeOf, signerTypeOf } from './key-types.ts';
 export {
   etcdClientProfile,
   frontProxyClientProfile,
@@ -51,6 +55,7 @@ export {
   talosAdminProfile,
 } from './leaf.ts';
 export {
+  actsAsCa,
   hasNameConstraints,
   isIntermediate,
   keyFamily,
@@ -83,6 +88,7 @@ export {
   type ServiceAccountKey,
 } from './service-account-key.ts';
 export type { NameParts } from './sign.ts';
+export { trusting } from './tls-options.ts';
 export { claimsOf, isTokenOf, jwkFingerprint, signToken, type Token } from './token.ts';
 export { type VerifyOptions, type VerifyReason, type VerifyResult, verifyChain } from './verify.ts';
 export { type KeyUsageName, readX509, type X509Fields } from './x509-fields.ts';

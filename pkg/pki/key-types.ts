@@ -90,6 +90,16 @@ export function keyTypeOf(algorithm: CertificateAlgorithm): KeyType | undefined 
   return isKeyAlgorithm(algorithm) ? KEY_TYPES[algorithm] : undefined;
 }
 
+/**
+ * How a key that a cluster already has signs. Go also runs with RSA of any size and with P-224, so Ichor must use such
+ * a key until it has replaced it.
+ */
+export function signerTypeOf(algorithm: CertificateAlgorithm): Pick<KeyType, 'x509' | 'serviceAccount'> | undefined {
+  if (algorithm === 'other:secp224r1')
+    return { x509: { ...KEY_TYPES['ecdsa-p256'].x509, namedCurve: 'P-224' }, serviceAccount: null };
+  return /^other:rsa-\d/.test(algorithm) ? KEY_TYPES['rsa-4096'] : keyTypeOf(algorithm);
+}
+
 /** The algorithm of a public or private key, as Ichor names it. */
 export function algorithmOf(key: KeyObject): CertificateAlgorithm {
   const type = key.asymmetricKeyType ?? 'unknown';

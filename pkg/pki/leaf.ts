@@ -2,10 +2,11 @@ import { type KeyObject, randomBytes } from 'node:crypto';
 import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { PkiError } from './errors.ts';
 import { type KeyAlgorithm, keyTypeOf } from './key-types.ts';
-import { type LintRule, lintCa } from './lint.ts';
+import { actsAsCa, fieldsOf, type LintRule, lintCa } from './lint.ts';
 import { generatePrivateKey, keyObjectOf, writePrivateKey } from './private-key.ts';
 import { readRequest } from './request.ts';
 import { type NameParts, signCertificate } from './sign.ts';
+import { allows } from './verify.ts';
 import { type KeyUsageName, readX509 } from './x509-fields.ts';
 
 /** The subject, usages and validity of a leaf certificate. */
@@ -41,7 +42,7 @@ const HOUR_MS = 3_600_000;
  * @throws {PkiError} `refused` if the CA cannot issue a valid certificate, unless `anySigner` is set.
  */
 export async function issueLeaf(ca: CertificateAndKey, profile: LeafProfile): Promise<CertificateAndKey> {
-  if (profile.anySigner !== true) checkSigner(ca, profile.now);
+  if (profile.anySigner !== true) checkSigner(ca, profile.now, profile.usages);
   const key = await generatePrivateKey(leafAlgorithm(ca));
   return { certificate: await certify(ca, profile, key), key: writePrivateKey(key) };
 }
@@ -58,19 +59,26 @@ export async function signRequest(
   request: string,
   options: Pick<LeafProfile, 'now' | 'validityMs'>,
 ): Promise<Certificate> {
-  checkSigner(ca, options.now);
+  checkSigner(ca, options.now, ['server']);
   const { commonName, publicKey, dns, ips } = await readRequest(request);
   return certify(ca, { ...options, subject: { cn: commonName }, usages: ['server'], dns, ips }, publicKey);
 }
 
 /**
- * The lint rules that a signing CA may break. A cluster may already run on an intermediate CA with name constraints,
- * and Ichor must still be able to issue a certificate to connect to it.
+ * Refuses a CA only if Go would refuse what it signs. A cluster may already run on a CA that is too odd to introduce,
+ * and Ichor must be able to issue a certificate to connect to it.
  */
-const IGNORED_FOR_SIGNER: readonly LintRule[] = ['self-signed', 'critical-extension'];
-
-function checkSigner(ca: CertificateAndKey, now: number): void {
-  const problems = lintCa(ca, { now, name: 'the signing CA' }).filter(({ rule }) => !IGNORED_FOR_SIGNER.includes(rule));
+function checkSigner(ca: CertificateAndKey, now: number, usages: LeafProfile['usages']): void {
+  const { extendedKeyUsages } = fieldsOf(ca.certificate);
+  const matters: Partial<Record<LintRule, boolean>> = {
+    'key-mismatch': true,
+    expired: true,
+    'not-yet-valid': true,
+    'key-usage': true,
+    'not-a-ca': !actsAsCa(ca.certificate),
+    'extended-key-usage': usages.some((usage) => usage !== 'document' && !allows(extendedKeyUsages, usage)),
+  };
+  const problems = lintCa(ca, { now, name: 'the signing CA' }).filter(({ rule }) => matters[rule]);
   if (problems.length === 0) return;
   const messages = problems.map((problem) => problem.message);
   if (now < ca.certificate.notBefore) messages.push('the clock of this host is probably behind');

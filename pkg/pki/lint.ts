@@ -164,6 +164,11 @@ export function isIntermediate(certificate: Certificate): boolean {
   return Buffer.compare(subject, issuer) !== 0;
 }
 
+/** Whether Go takes a trusted certificate as a CA. One from before X.509 version 3 cannot say so, and need not. */
+export function actsAsCa(certificate: Certificate): boolean {
+  return certificate.isCa || fieldsOf(certificate).version < 3;
+}
+
 /** Whether a CA limits the names that it may issue certificates for. */
 export function hasNameConstraints(certificate: Certificate): boolean {
   return fieldsOf(certificate).extensions.some(({ oid }) => oid === '2.5.29.30');

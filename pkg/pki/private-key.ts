@@ -171,7 +171,7 @@ function decodeBlock(label: string, bytes: Uint8Array, where?: string): KeyObjec
 }
 
 /** Tells the three forms apart by what follows the version: an algorithm, an octet string or the modulus. */
-function formOf(bytes: Uint8Array): KeyForm | undefined {
+export function formOf(bytes: Uint8Array): KeyForm | undefined {
   const outer = readDer(bytes);
   if (outer.length !== 1) return undefined;
   const tag = childrenOf(outer[0])[1]?.tag;

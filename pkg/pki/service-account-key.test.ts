@@ -42,15 +42,15 @@ describe('a service-account key', () => {
 
   it('is refused when it cannot sign tokens', () => {
     const ed25519 = writePrivateKey(generateKeyPairSync('ed25519').privateKey);
-    const short = writePrivateKey(generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey);
+    const short = writePrivateKey(generateKeyPairSync('ec', { namedCurve: 'P-224' }).privateKey);
 
     expect(() => parseServiceAccountKey(ed25519, 's.yaml')).toThrow(
       invalid(
-        's.yaml: service-account tokens are signed with RSA (2048, 3072 or 4096 bits) or ECDSA keys, found ed25519',
+        's.yaml: service-account tokens are signed with RSA or ECDSA (P-256, P-384 or P-521) keys, found ed25519',
       ),
     );
     expect(() => parseServiceAccountKey(short)).toThrow(
-      'service-account tokens are signed with RSA (2048, 3072 or 4096 bits) or ECDSA keys, found other:rsa-1024',
+      'service-account tokens are signed with RSA or ECDSA (P-256, P-384 or P-521) keys, found other:secp224r1',
     );
   });
 });

@@ -1,9 +1,10 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { type Fingerprint, sha256 } from './certificate.ts';
 import { PkiError } from './errors.ts';
-import { type KeyAlgorithm, keyTypeOf } from './key-types.ts';
+import { keyInUse } from './in-use.ts';
+import { type KeyAlgorithm, signerTypeOf } from './key-types.ts';
 import { parsePem, writePemBlock } from './pem.ts';
-import { generatePrivateKey, keyAlgorithm, keyObjectOf, parsePrivateKey, writePrivateKey } from './private-key.ts';
+import { generatePrivateKey, keyAlgorithm, keyObjectOf, writePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
 import type { PrivateKeyPem, Secret } from './secret.ts';
 
@@ -42,10 +43,10 @@ export async function createServiceAccountKey(
  * @throws {PkiError} `invalid-pem` or `invalid-key`, also for a key that cannot sign tokens.
  */
 export function parseServiceAccountKey(pem: string | Secret, where?: string): ServiceAccountKey {
-  const privateKey = parsePrivateKey(pem, where);
+  const privateKey = keyInUse(pem, where);
   const algorithm = keyAlgorithm(privateKey);
-  if (!keyTypeOf(algorithm)?.serviceAccount) {
-    const message = `service-account tokens are signed with RSA (2048, 3072 or 4096 bits) or ECDSA keys, found ${algorithm}`;
+  if (!signerTypeOf(algorithm)?.serviceAccount) {
+    const message = `service-account tokens are signed with RSA or ECDSA (P-256, P-384 or P-521) keys, found ${algorithm}`;
     throw new PkiError('invalid-key', message, { where });
   }
   return serviceAccountKey(privateKey);

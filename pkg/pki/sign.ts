@@ -1,7 +1,7 @@
 import { createPublicKey, getRandomValues, type KeyObject, sign } from 'node:crypto';
 import { type Certificate, certificateFromDer } from './certificate.ts';
 import { PkiError } from './errors.ts';
-import { algorithmOf, type Digest, KEY_FAMILIES, type KeyType, keyTypeOf } from './key-types.ts';
+import { algorithmOf, type Digest, KEY_FAMILIES, type KeyType, signerTypeOf } from './key-types.ts';
 import { EXTENDED_KEY_USAGES, KEY_USAGES, type KeyUsageName } from './x509-fields.ts';
 
 /** The attributes of a Name that Talos's certificates carry; each list is one RDN, as Go writes it. */
@@ -44,6 +44,7 @@ export interface SigningKeys {
 export async function signCertificate(template: CertificateTemplate, keys: SigningKeys): Promise<Certificate> {
   const algorithm = signingAlgorithm(keys);
   const x509 = await loadX509();
+  x509.AsnEcSignatureFormatter.namedCurveSize.set('P-224', 28);
   // The library signs through WebCrypto, where Node.js prints a warning for ML-DSA. So it gets a signer of our own.
   const subtle = {
     sign: async (_algorithm: unknown, key: KeyObject, data: ArrayBuffer): Promise<Uint8Array> =>
@@ -114,11 +115,11 @@ function inDerOrder(values: readonly string[]): string[] {
 
 function signingAlgorithm({ issuer, digest }: SigningKeys): KeyType['x509'] {
   const algorithm = algorithmOf(issuer);
-  const type = keyTypeOf(algorithm);
+  const type = signerTypeOf(algorithm);
   if (type === undefined) {
     throw new PkiError('unsupported', `a CA with an ${algorithm} key cannot sign: use ${KEY_FAMILIES}`);
   }
-  return type.family === 'ECDSA' && digest !== undefined ? { ...type.x509, hash: digest } : type.x509;
+  return type.x509.name === 'ECDSA' && digest !== undefined ? { ...type.x509, hash: digest } : type.x509;
 }
 
 function publicKeyInfo(key: KeyObject): Uint8Array<ArrayBuffer> {

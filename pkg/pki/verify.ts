@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { Certificate } from './certificate.ts';
+import { actsAsCa } from './lint.ts';
 import { EXTENDED_KEY_USAGES, readX509, type X509Fields } from './x509-fields.ts';
 
 /** Why a leaf is not trusted. */
@@ -67,7 +68,7 @@ function judge(
   options: VerifyOptions & { readonly fields: X509Fields },
 ): VerifyResult {
   const rootFields = readX509(root.der);
-  if (!root.isCa || !(rootFields.keyUsages?.includes('keyCertSign') ?? true)) {
+  if (!actsAsCa(root) || !(rootFields.keyUsages?.includes('keyCertSign') ?? true)) {
     return refuse('issuer-not-a-ca', leaf, `${root.fingerprint} signed it but is not allowed to sign certificates`);
   }
   for (const [what, certificate] of [
@@ -109,7 +110,7 @@ function timeProblem(
 }
 
 /** Whether an extended key usage list allows `usage`; no list allows everything (RFC 5280, 4.2.1.12). */
-function allows(usages: readonly string[] | undefined, usage: 'client' | 'server'): boolean {
+export function allows(usages: readonly string[] | undefined, usage: 'client' | 'server'): boolean {
   return usages?.some((oid) => oid === EXTENDED_KEY_USAGES[usage] || oid === EXTENDED_KEY_USAGES.any) ?? true;
 }
 

@@ -10,6 +10,8 @@ export interface ExtensionField {
 
 /** The parts of a certificate that Node's parser does not expose, or exposes only as text. */
 export interface X509Fields {
+  /** 1, 2 or 3. Only version 3 has extensions. */
+  readonly version: number;
   /** The whole issuer Name, DER: Go and Kubernetes compare these bytes, not the text. */
   readonly issuer: Uint8Array;
   readonly subject: Uint8Array;
@@ -80,6 +82,7 @@ export function readX509(der: Uint8Array): X509Fields {
   const extensions = readExtensions(body.find((value) => value.tag === 0xa3));
   const value = (oid: string) => extensions.find((extension) => extension.oid === oid)?.value;
   return {
+    version: body === all ? 1 : (childrenOf(all[0])[0]?.content.at(-1) ?? 0) + 1,
     issuer: expect(issuer, 0x30, 'the issuer').whole,
     subject: expect(subject, 0x30, 'the subject').whole,
     publicKeyInfo: expect(publicKeyInfo, 0x30, 'the public key').whole,

@@ -6,10 +6,10 @@ import type {
 } from '../../proto/generated/talos/common.ts';
 import {
   type Certificate,
+  certificatesInUse,
   type Fingerprint,
   keyFingerprint,
-  parseCertificates,
-  parsePrivateKey,
+  keyInUse,
   parsePublicKeys,
 } from '../pki/index.ts';
 
@@ -27,16 +27,15 @@ export interface CertificatesOfKey {
 /** Reads a certificate and key pair. Returns `undefined` if the field is unset or empty, as on workers. */
 export function readPair(pair: PEMEncodedCertificateAndKey | undefined, where: string): CertificatesOfKey | undefined {
   if (pair === undefined || (pair.crt.length === 0 && pair.key.length === 0)) return undefined;
-  return {
-    certificates: readBundle(pair.crt, where),
-    keyFingerprint: pair.key.length === 0 ? undefined : publicKeyFingerprint(pair.key, where),
-  };
+  const certificates = readBundle(pair.crt, where);
+  const key = pair.key.length === 0 ? undefined : publicKeyFingerprint(pair.key, where, certificates[0]);
+  return { certificates, keyFingerprint: key };
 }
 
 /** Reads a field of zero or more PEM certificates. */
 export function readBundle(pem: Uint8Array | string, where: string): readonly Certificate[] {
   const text = typeof pem === 'string' ? pem : Buffer.from(pem).toString('utf8');
-  return text.trim() === '' ? [] : parseCertificates(text, where);
+  return text.trim() === '' ? [] : certificatesInUse(text, where);
 }
 
 /** Reads a list of accepted CAs, in its order. */
@@ -55,11 +54,11 @@ export function readKeyFingerprint(key: PEMEncodedKey | undefined, where: string
  *
  * @throws PkiError that names the field, never its content
  */
-export function publicKeyFingerprint(pem: Uint8Array, where: string): Fingerprint {
-  const digest = sha256(pem);
+export function publicKeyFingerprint(pem: Uint8Array, where: string, certificate?: Certificate): Fingerprint {
+  const digest = `${sha256(pem)} ${certificate?.publicKeyFingerprint}`;
   const known = keys.get(digest);
   if (known !== undefined) return known;
-  const fingerprint = decodedFingerprint(pem, where);
+  const fingerprint = decodedFingerprint(pem, where, certificate);
   const [oldest] = keys.keys();
   if (keys.size >= MOST_KEYS && oldest !== undefined) keys.delete(oldest);
   keys.set(digest, fingerprint);
@@ -67,14 +66,14 @@ export function publicKeyFingerprint(pem: Uint8Array, where: string): Fingerprin
 }
 
 /** Cached fingerprints, by the digest of the key's PEM. A node returns the same keys at every observation. */
-const keys = new Map<Fingerprint, Fingerprint>();
+const keys = new Map<string, Fingerprint>();
 
 /** The size limit of the fingerprint cache, enough for a few hundred clusters. The oldest entry is evicted first. */
 const MOST_KEYS = 10_000;
 
-function decodedFingerprint(pem: Uint8Array, where: string): Fingerprint {
+function decodedFingerprint(pem: Uint8Array, where: string, certificate: Certificate | undefined): Fingerprint {
   const text = Buffer.from(pem).toString('utf8');
-  if (text.includes('PRIVATE KEY')) return keyFingerprint(parsePrivateKey(text, where));
+  if (text.includes('PRIVATE KEY')) return keyFingerprint(keyInUse(text, where, certificate));
   const [key] = parsePublicKeys(text, where);
   if (key === undefined) throw new Error(`${where} holds no key`);
   return key.fingerprint;

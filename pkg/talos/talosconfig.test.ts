@@ -147,3 +147,13 @@ it.each([
 ])('says so if the talosconfig is %s', (what, text) => {
   expect(() => parseTalosconfig(text, 'config')).toThrow(`is ${what}`);
 });
+
+it('reads and keeps a talosconfig in which another context is unreadable, as talosctl does', async () => {
+  const good = writeTalosconfig({ context: 'prod', contexts: { prod: await aContext() } });
+
+  const config = parseTalosconfig(`${good}    old: {endpoints: [], ca: AAAA, crt: AAAA, key: BBBB}\n`, 'file');
+
+  expect(selectContext(config, 'file').name).toBe('prod');
+  expect(() => selectContext(config, 'file', 'old')).toThrow('file context "old" ca');
+  expect(writeTalosconfig(config)).toMatch(/ca: AAAA\s+crt: AAAA\s+key: BBBB/);
+});

@@ -2,9 +2,10 @@ import { isScalar, stringify } from 'yaml';
 import {
   type Certificate,
   type CertificateAndKey,
-  parseCertificate,
-  parseCertificates,
-  parsePrivateKey,
+  certificatesInUse,
+  chainOf,
+  clientKeyInUse,
+  PkiError,
   writeCertificates,
 } from '../pki/index.ts';
 import { fieldAt, isMapping, mapYamlError, parseOneDocument, plainValue, refuseEncrypted } from '../yaml/index.ts';
@@ -19,6 +20,8 @@ export interface TalosContext {
   readonly credentials: CertificateAndKey | undefined;
   /** Whatever else the context holds (`auth`, `cluster`, `proxy-url`, …), kept as it is. */
   readonly rest: Readonly<Record<string, unknown>>;
+  /** Why its `ca`, `crt` or `key` cannot be read. They then stay in `rest`, and the other contexts still work. */
+  readonly unreadable?: PkiError;
 }
 
 /** The file that talosctl uses: named contexts, one of them selected. */
@@ -61,32 +64,42 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
   // Read the context name from the source text, as talosctl does, so that 2024 or 1.10 does not become a number.
   const selected = document?.get('context', true);
   const contexts = isMapping(raw.contexts) ? raw.contexts : {};
-  return {
+  const config = {
     context: String((isScalar(selected) && selected.value !== null ? selected.source : raw.context) ?? ''),
     contexts: Object.fromEntries(
       Object.entries(contexts).map(([name, context]) => [name, readContext(context, where, name)]),
     ),
   };
+  const unreadable = config.contexts[config.context]?.unreadable;
+  if (unreadable !== undefined) throw unreadable;
+  return config;
 }
 
 function readContext(raw: unknown, where: string, name: string): TalosContext {
   if (!isMapping(raw)) throw new TalosconfigError(where, `context "${name}" is not a mapping`);
-  const { endpoints, target, nodes, ca, crt, key, ...rest } = raw;
+  const { endpoints, target, nodes, ...fields } = raw;
+  const { ca, crt, key, ...rest } = fields;
   const label = (field: string) => `${where} context "${name}" ${field}`;
-  return {
-    // `target` is the deprecated form, which talosctl still reads.
+  // `target` is the deprecated form, which talosctl still reads.
+  const addresses = {
     endpoints: [...textList(endpoints), ...textList([target]).filter((each) => each !== '')],
     nodes: textList(nodes),
-    trust: typeof ca === 'string' && ca !== '' ? parseCertificates(decodePem(ca), label('ca')) : [],
-    credentials:
-      typeof crt === 'string' && typeof key === 'string' && crt !== '' && key !== ''
-        ? {
-            certificate: parseCertificate(decodePem(crt), label('crt')),
-            key: parsePrivateKey(decodePem(key), label('key')),
-          }
-        : undefined,
-    rest,
   };
+  try {
+    const trust = typeof ca === 'string' && ca !== '' ? certificatesInUse(decodePem(ca), label('ca')) : [];
+    if (typeof crt !== 'string' || typeof key !== 'string' || crt === '' || key === '')
+      return { ...addresses, trust, credentials: undefined, rest };
+    const [certificate, ...intermediates] = certificatesInUse(decodePem(crt), label('crt'));
+    const credentials = certificate && {
+      certificate,
+      key: clientKeyInUse(decodePem(key), label('key')),
+      ...(intermediates.length > 0 && { intermediates }),
+    };
+    return { ...addresses, trust, credentials, rest };
+  } catch (unreadable) {
+    if (!(unreadable instanceof PkiError)) throw unreadable;
+    return { ...addresses, trust: [], credentials: undefined, rest: fields, unreadable };
+  }
 }
 
 /** Serializes a talosconfig as talosctl does. The text holds private keys, so save it with `writeTalosconfigFile`. */
@@ -102,7 +115,7 @@ function writeContext(context: TalosContext): Record<string, unknown> {
     ...(context.nodes.length > 0 && { nodes: [...context.nodes] }),
     ...(context.trust.length > 0 && { ca: encodePem(writeCertificates(context.trust)) }),
     ...(credentials !== undefined && {
-      crt: encodePem(credentials.certificate.pem),
+      crt: encodePem(writeCertificates(chainOf(credentials))),
       key: encodePem(credentials.key.expose()),
     }),
     ...context.rest,
@@ -150,6 +163,7 @@ export function selectContext(
     throw new TalosconfigError(where, `has no context "${name}"; it has ${known === '' ? 'none' : known}`);
   }
   refuseOmniContext(context, where, name);
+  if (context.unreadable !== undefined) throw context.unreadable;
   const { credentials, trust } = context;
   if (trust.length === 0) throw new TalosconfigError(where, `context "${name}" has no "ca"`);
   if (credentials === undefined) {

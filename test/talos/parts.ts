@@ -7,7 +7,7 @@ import { ensureRootfs } from './build/rootfs.ts';
 import { ensureRelease, type TalosVersion } from './release.ts';
 
 /** Programs that a cluster does not need. */
-const NOT_NEEDED = ['etcdutl', 'configjudge'];
+const NOT_NEEDED = ['etcdutl', 'configjudge', 'pkijudge'];
 
 /** Names of all programs that a cluster is made of. */
 export const RIG_TOOLS: readonly string[] = PARTS.map(({ name }) => name).filter((name) => !NOT_NEEDED.includes(name));

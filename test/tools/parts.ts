@@ -79,6 +79,7 @@ export const PARTS: readonly Part[] = [
   etcd('etcdctl', 'etcdctl'),
   etcd('etcdutl', 'etcdutl'),
   withTalos('configjudge', './configjudge'),
+  { name: 'pkijudge', module: 'test/tools/pkijudge', package: '.' },
   kubernetes('kube-apiserver'),
   kubernetes('kube-controller-manager'),
   kubernetes('kubectl'),

@@ -1,4 +1,4 @@
-import { type Certificate, parseCertificates } from '../../../pkg/pki/index.ts';
+import { type Certificate, certificatesInUse } from '../../../pkg/pki/index.ts';
 import {
   fieldAt,
   isMapping,
@@ -89,7 +89,7 @@ export function adminsOf(entries: Entries, knownCas: readonly string[]): AdminEn
 /** The certificates in one base64 field of an entry. */
 export function certificatesIn({ fields }: Entry, field: string): readonly Certificate[] {
   try {
-    return parseCertificates(Buffer.from(stringAt(fields, field) ?? '', 'base64').toString('utf8'), field);
+    return certificatesInUse(Buffer.from(stringAt(fields, field) ?? '', 'base64').toString('utf8'), field);
   } catch {
     // Ignore unparsable certificates, so that this kubeconfig entry is treated as another cluster's.
     return [];

@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { readLimited } from '../../../pkg/files/index.ts';
-import { type Certificate, parseCertificates, verifyChain } from '../../../pkg/pki/index.ts';
+import { type Certificate, certificatesInUse, verifyChain } from '../../../pkg/pki/index.ts';
 import type { Talosconfig } from '../../../pkg/talos/index.ts';
 import { stringAt } from '../../../pkg/yaml/index.ts';
 import { certificatesIn, type Entries, type Entry } from './kubeconfig-entries.ts';
@@ -83,6 +83,6 @@ async function certificatesOf(
   const file = stringAt(found.entry.fields, field);
   if (embedded.length > 0 || !file) return embedded;
   return readLimited(resolve(dirname(found.path), file), LONGEST_FILE)
-    .then((bytes) => parseCertificates(bytes.toString('utf8'), field))
+    .then((bytes) => certificatesInUse(bytes.toString('utf8'), field))
     .catch(() => []);
 }

@@ -58,7 +58,7 @@ export async function bundleFromCluster(target: ImportTarget, clock: Clock): Pro
   const warnings = [...beyond.warnings, ...surveyWarnings(survey, secrets, plane)];
   return {
     ...beyond,
-    document: bundleFromParts(secrets, { path: 'secrets.yaml' }),
+    document: bundleFromParts(secrets, { path: 'secrets.yaml', source: `the secrets in the config of ${plane.name}` }),
     cluster,
     warnings,
     loggingSecrets: survey.loggingSecrets,

@@ -157,6 +157,6 @@ async function documentOf({ bundle, layout, lost, changes }: LostPosition): Prom
   // Keep the keys in a patch: objects in etcd may be encrypted with any of them, and the bundle holds only one.
   if (needsPatch(layout)) attachments.set(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
   await addChanges(documentsIn(attachments), changes);
-  const text = decodeText(bundleFromParts(bundle, { path }).expose());
+  const text = decodeText(bundleFromParts(bundle, { path, source: "the secrets in the nodes' configs" }).expose());
   return openBundle(Buffer.from(attach(text, attachments)), { path });
 }

@@ -12,7 +12,7 @@ import {
   restoreTokenFiles,
 } from '../../../pkg/kube/index.ts';
 import { withPluginPath } from '../../../pkg/kube/transport/kubeconfig.ts';
-import { scanCertificates } from '../../../pkg/pki/index.ts';
+import { scanCertificatesInUse } from '../../../pkg/pki/index.ts';
 
 /** Selects the management cluster as kubectl does: the flag, `KUBECONFIG`, `~/.kube/config`, then the pod's account. */
 export interface KubeconfigSource extends Pick<KubeconfigOptions, 'loginHost' | 'clock'> {
@@ -103,7 +103,7 @@ function append(config: KubeConfig, other: KubeConfig): void {
 async function trustOf({ caData, caFile }: Cluster, where: string): Promise<string> {
   let text = caData && Buffer.from(caData, 'base64').toString('utf8');
   text ||= caFile && (await readFile(caFile, 'utf8').catch(() => ''));
-  const { certificates } = scanCertificates(text ?? `${getCACertificates().join('\n')}\n`);
+  const { certificates } = scanCertificatesInUse(text ?? `${getCACertificates().join('\n')}\n`);
   if (certificates.length === 0)
     throw new KubeconfigError(where, `cannot read a CA certificate from ${caFile ?? 'certificate-authority-data'}`);
   const unique = new Map(certificates.map(({ fingerprint, pem }) => [fingerprint, pem]));

@@ -1,4 +1,4 @@
-import { type Fingerprint, scanCertificates } from '../../pki/index.ts';
+import { type Fingerprint, scanCertificatesInUse } from '../../pki/index.ts';
 import type { ConfigMapObject, KubeObject } from '../objects.ts';
 import { type CallOptions, type KubeClient, pathOf } from '../transport/client.ts';
 import { isKubeError } from '../transport/errors.ts';
@@ -60,7 +60,7 @@ function read(map: ConfigMapObject | undefined, parsed: Map<string, Contents>): 
   if (pem === undefined) return { fingerprints: [], problem: 'the ConfigMap has no key ca.crt' };
   const known = parsed.get(pem);
   if (known !== undefined) return known;
-  const { certificates, problems } = scanCertificates(pem);
+  const { certificates, problems } = scanCertificatesInUse(pem);
   const contents = { fingerprints: certificates.map(({ fingerprint }) => fingerprint), problem: problems[0]?.message };
   parsed.set(pem, contents);
   return contents;

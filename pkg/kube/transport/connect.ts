@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../clock/index.ts';
 import { dial, type ProxySetting, proxyNote, secured } from '../../net/index.ts';
-import { type Certificate, toPkcs8 } from '../../pki/index.ts';
+import { type Certificate, certificatesInUse, toPkcs8, trusting, writeCertificates } from '../../pki/index.ts';
 import type { Credentials } from './client.ts';
 import { ConnectFailure, connectFailure } from './failure.ts';
 import { type ClientIdentity, identityFor } from './identity.ts';
@@ -139,12 +139,11 @@ function contextOf(identity: ClientIdentity, trust: readonly Certificate[]): Sec
   const known = contexts.get(trust);
   const { certificatePem, key } = identity;
   if (known !== undefined && known.certificatePem === certificatePem && known.key === key) return known.context;
+  const chain = certificatePem === undefined ? [] : certificatesInUse(certificatePem, 'the client certificate');
   const context = createSecureContext({
-    ca: trust.map((ca) => ca.pem),
-    // Accept an intermediate CA as a trust anchor, as Go's TLS library does.
-    allowPartialTrustChain: true,
+    ...trusting(trust, chain),
     minVersion: 'TLSv1.2',
-    ...(certificatePem === undefined ? {} : { cert: certificatePem }),
+    ...(certificatePem === undefined ? {} : { cert: writeCertificates(chain) }),
     // OpenSSL does not know Talos's PEM label for Ed25519 keys. PKCS#8 works for every algorithm.
     ...(key === undefined ? {} : { key: toPkcs8(key).expose() }),
   });

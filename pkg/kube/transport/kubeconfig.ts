@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type Clock, createSystemClock } from '../../clock/index.ts';
-import { type Certificate, parseCertificates, parsePrivateKey, Secret } from '../../pki/index.ts';
+import { type Certificate, certificatesInUse, clientKeyInUse, Secret } from '../../pki/index.ts';
 import { isMapping, listAt, mapYamlError, parseYaml } from '../../yaml/index.ts';
 import type { Credentials, KubeClientOptions } from './client.ts';
 import type { ExecConfig, LoginHost, LoginPlugin } from './login-process.ts';
@@ -165,10 +165,10 @@ async function readTrust(cluster: ClusterEntry, where: string, directory: string
     throw new KubeconfigError(where, 'insecure-skip-tls-verify is refused; give the CA as certificate-authority-data');
   }
   const data = cluster['certificate-authority-data'];
-  if (data !== undefined) return [...parseCertificates(decode(data), `${where}, certificate-authority-data`)];
+  if (data !== undefined) return [...certificatesInUse(decode(data), `${where}, certificate-authority-data`)];
   const path = cluster['certificate-authority'];
   if (path === undefined) throw new KubeconfigError(where, 'the cluster has no certificate-authority-data');
-  return [...parseCertificates(await readNamedFile(path, where, directory), path)];
+  return [...certificatesInUse(await readNamedFile(path, where, directory), path)];
 }
 
 function readCredentials(
@@ -207,7 +207,7 @@ function readCredentials(
       `user "${userName}" has no credentials: no certificate with key, no token, no plugin`,
     );
   }
-  const [certificate, ...intermediates] = parseCertificates(
+  const [certificate, ...intermediates] = certificatesInUse(
     decode(certificateData),
     `${where}, client-certificate-data`,
   );
@@ -216,7 +216,7 @@ function readCredentials(
     kind: 'certificate',
     certificate,
     intermediates,
-    key: parsePrivateKey(Secret.of('private-key', decode(keyData)), `${where}, client-key-data`),
+    key: clientKeyInUse(Secret.of('private-key', decode(keyData)), `${where}, client-key-data`),
   };
 }
 

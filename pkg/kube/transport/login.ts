@@ -1,4 +1,4 @@
-import { parsePrivateKey, Secret } from '../../pki/index.ts';
+import { clientKeyInUse, Secret } from '../../pki/index.ts';
 import type { ResolvedCredentials } from './client.ts';
 import { LoginError, type LoginPlugin, runLoginPlugin } from './login-process.ts';
 
@@ -54,7 +54,7 @@ function readCredential(output: string): ResolvedCredentials & { readonly expire
   const pair = clientCertificateData &&
     clientKeyData && {
       certificatePem: clientCertificateData,
-      key: parsePrivateKey(Secret.of('private-key', clientKeyData)),
+      key: clientKeyInUse(Secret.of('private-key', clientKeyData)),
     };
   if (!token && !pair) throw new LoginError('the login plugin printed no ExecCredential with a token or a certificate');
   return {

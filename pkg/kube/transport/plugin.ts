@@ -1,5 +1,5 @@
 import type { RequestOptions } from 'node:https';
-import { parsePrivateKey, Secret } from '../../pki/index.ts';
+import { clientKeyInUse, Secret } from '../../pki/index.ts';
 import type { Credentials, ResolvedCredentials } from './client.ts';
 import { forgetLogin, logIn } from './login.ts';
 import type { LoginPlugin } from './login-process.ts';
@@ -60,6 +60,6 @@ function readOptions(options: RequestOptions): ResolvedCredentials {
     ...(token === undefined || token === '' ? {} : { token: Secret.of('bearer-token', token) }),
     ...(certificatePem === undefined || options.key === undefined
       ? {}
-      : { certificatePem, key: parsePrivateKey(Secret.of('private-key', String(options.key))) }),
+      : { certificatePem, key: clientKeyInUse(Secret.of('private-key', String(options.key))) }),
   };
 }

@@ -1,5 +1,5 @@
 import { GenerateClientConfigurationRequest, MachineServiceService } from '../../../proto/generated/talos/machine.ts';
-import { parseCertificate, parseCertificates, Secret } from '../../pki/index.ts';
+import { certificatesInUse, parseCertificate, Secret } from '../../pki/index.ts';
 import type { TalosMachine } from '../machine.ts';
 import { TransportFailure } from '../transport/failure.ts';
 import { type CallContext, duration, only } from './context.ts';
@@ -17,7 +17,7 @@ export function createIdentityCalls({ invoker, deadlines }: CallContext): Pick<T
       const { ca, crt, key } = only(invoker, kind, reply.messages);
       try {
         return {
-          trust: parseCertificates(ca.toString('utf8'), 'issued CA'),
+          trust: certificatesInUse(ca.toString('utf8'), 'issued CA'),
           credentials: {
             certificate: parseCertificate(crt.toString('utf8'), 'issued certificate'),
             key: Secret.of('private-key', key.toString('utf8')),

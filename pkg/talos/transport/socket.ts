@@ -7,7 +7,15 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { type Destination, dial } from '../../net/index.ts';
-import { type Certificate, type CertificateAndKey, certificateFromDer, toPkcs8 } from '../../pki/index.ts';
+import {
+  type Certificate,
+  type CertificateAndKey,
+  certificateFromDer,
+  chainOf,
+  toPkcs8,
+  trusting,
+  writeCertificates,
+} from '../../pki/index.ts';
 
 /** Where to connect. `servername` is what the certificate must be for, when that is not `host`. */
 export interface Endpoint extends Destination {
@@ -49,12 +57,11 @@ const contexts = new WeakMap<
 >();
 
 function createContext(trust: readonly Certificate[], credentials: CertificateAndKey | undefined): SecureContext {
+  const chain = credentials ? chainOf(credentials) : [];
   return createSecureContext({
-    ca: trust.map((certificate) => certificate.pem),
-    // Accept an intermediate CA as a trust anchor, as Go's TLS library does.
-    allowPartialTrustChain: true,
+    ...trusting(trust, chain),
     minVersion: 'TLSv1.2',
-    ...(credentials && { cert: credentials.certificate.pem, key: toPkcs8(credentials.key).expose() }),
+    ...(credentials && { cert: writeCertificates(chain), key: toPkcs8(credentials.key).expose() }),
   });
 }
 

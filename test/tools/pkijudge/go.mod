@@ -1,0 +1,3 @@
+module ichor/pkijudge
+
+go 1.26.0
