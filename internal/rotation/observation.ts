@@ -126,6 +126,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
   /** Why the node's config cannot be rendered, with the field and line. Absent if it can be. */
   readonly unfit?: string;
+  /** Why single CAs in it cannot be rotated. */
+  readonly unfitFor?: Readonly<Partial<Record<CaTarget, string>>>;
   /** The kube-apiserver port in the node's config. Control planes only. */
   readonly apiServerPort?: number;
   readonly pki: PkiReading;

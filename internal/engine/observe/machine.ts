@@ -134,6 +134,7 @@ async function readTalos(
     ...(await readSavedConfig(client, { ...active, digest }, file)),
     standing,
     ...(unfit === undefined ? {} : { unfit }),
+    ...(read.unfitFor && { unfitFor: read.unfitFor }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
     ...(isPlane &&

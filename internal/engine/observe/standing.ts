@@ -25,6 +25,7 @@ export interface ReadConfig {
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
   /** The first problem that keeps Ichor from editing this config, with its field and line. */
   readonly unfit?: string;
+  readonly unfitFor?: NonNullable<MachineConfigView['unfitFor']>;
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
@@ -99,7 +100,7 @@ function readOf(
   config: OpenMachineConfig,
   expected: Expected,
 ): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps'> {
-  const { problems, apiServerPort, clusterName, endpoint, etcd } = config.view();
+  const { problems, apiServerPort, clusterName, endpoint, etcd, unfitFor } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;
   const host = URL.parse(endpoint ?? '')?.host;
@@ -110,6 +111,7 @@ function readOf(
     etcdCas: etcd?.bundle.map(({ fingerprint }) => fingerprint) ?? [],
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(problem === undefined ? {} : { unfit: `line ${problem.line}: ${problem.field}: ${problem.message}` }),
+    ...(unfitFor && { unfitFor }),
     ...(missed !== undefined && { unfit: missed }),
     ...(isOmniEndpoint(endpoint) && { unfit: 'Omni manages this cluster and would undo the change. Rotate in Omni' }),
   };

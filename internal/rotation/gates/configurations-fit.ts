@@ -3,7 +3,12 @@ import type { Blocker } from '../decision.ts';
 
 /** Checks before the start that Ichor can edit every node's config, so that it never refuses one in mid-rotation. */
 export function configurationsFit(context: Context): Blocker | undefined {
-  const node = context.observation.machines.filter(isKnown).find(({ talos }) => talos.value.unfit !== undefined);
-  const message = `${node?.name}: its config cannot be rotated: ${node?.talos.value.unfit}`;
-  return node && { reason: 'ConfigurationRefused', message, subject: { node: node.name } };
+  for (const { name, talos } of context.observation.machines.filter(isKnown)) {
+    const { unfit, unfitFor } = talos.value;
+    const problem = unfit ?? context.targets.map((target) => unfitFor?.[target.name]).find(Boolean);
+    if (problem === undefined) continue;
+    const message = `${name}: its config cannot be rotated: ${problem}`;
+    return { reason: 'ConfigurationRefused', message, subject: { node: name } };
+  }
+  return undefined;
 }
