@@ -1,3 +1,4 @@
+import { isSearchable } from '../../pkg/pki/index.ts';
 import type { LaneReport, StepReport } from './model.ts';
 
 /** How an outcome is shown. */
@@ -69,6 +70,6 @@ function seconds(ms: number): string {
  */
 export function assertNoSecrets(text: string, secrets: readonly string[]): void {
   const found =
-    /PRIVATE KEY|AGE-SECRET-KEY/.test(text) || secrets.some((secret) => secret !== '' && text.includes(secret));
+    /PRIVATE KEY|AGE-SECRET-KEY/.test(text) || secrets.some((secret) => isSearchable(secret) && text.includes(secret));
   if (found) throw new Error('the report would hold key material and was not written; please report this');
 }

@@ -32,6 +32,7 @@ export {
   bootstrapTokenId,
   type ClusterIdentity,
   clusterIdentity,
+  isSearchable,
   JOIN_TARGETS,
   type JoinFingerprints,
   type JoinSecrets,

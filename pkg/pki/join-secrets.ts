@@ -103,3 +103,8 @@ export interface TokenProbe {
   readonly outcome: 'accepted' | 'refused' | 'unreachable' | 'unknown';
   readonly message: string;
 }
+
+/** Whether a secret is long enough to search for. Talos also runs with ones that any text could contain by chance. */
+export function isSearchable(secret: string): boolean {
+  return secret.length >= 8;
+}

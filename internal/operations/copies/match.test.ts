@@ -1,9 +1,10 @@
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
-import { issueLeaf, signToken } from '../../../pkg/pki/index.ts';
+import { issueLeaf, Secret, signToken } from '../../../pkg/pki/index.ts';
 import { aBundleDocument, aNewCa } from '../../../test/builders/bundle.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
+import { secretsMatcher } from '../stale/stale-files.ts';
 import { copyMatcher } from './match.ts';
 
 const { bundle } = await aBundleDocument();
@@ -43,4 +44,13 @@ it('tells a bundle from a credential', async () => {
 
   expect(copyIn(btoa(bundle.talos.certificate.pem + bundle.talos.key.expose()))).toBe('secret');
   expect(copyIn(await aTalosconfig(bundle.talos, now))).toBe('credential');
+});
+
+it('does not take a word for a copy of a very short token', async () => {
+  const short = { ...bundle, trustdToken: Secret.of('token', 'test') };
+  const isStale = await secretsMatcher({ readDocument: async () => undefined }, short);
+
+  expect(copyMatcher(short, [], TARGETS)(Buffer.from('a test'))).toBeUndefined();
+  expect(isStale('a test')).toBe(false);
+  expect(isStale(bundle.bootstrapToken.expose())).toBe(true);
 });

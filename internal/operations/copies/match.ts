@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { isCaTarget, type Target } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { type EncryptionKey, isTokenOf, Secret } from '../../../pkg/pki/index.ts';
+import { type EncryptionKey, isSearchable, isTokenOf, Secret } from '../../../pkg/pki/index.ts';
 
 /** Enough for a certificate in a machine config in compressed, encoded user data in an encoded JSON document. */
 const LAYERS = 4;
@@ -55,7 +55,7 @@ function needlesOf(bundle: SecretsBundle, encryptionKeys: readonly EncryptionKey
     'talos-token': [bundle.trustdToken.expose()],
     'bootstrap-token': [bundle.bootstrapToken.expose()],
     'cluster-identity': [bundle.clusterSecret.expose()],
-  }[target].filter((needle) => needle !== '');
+  }[target].filter(isSearchable);
 }
 
 /** The value as text, and every text that is encoded in it. Binary data yields nothing. */

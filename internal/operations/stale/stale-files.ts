@@ -4,6 +4,7 @@ import { opendir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
 import { gitTopOf, homeDirectory, readLimited } from '../../../pkg/files/index.ts';
+import { isSearchable } from '../../../pkg/pki/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { readClusterIdDigests } from '../../store/backup-keys.ts';
 import type { DocumentStore } from '../../store/index.ts';
@@ -49,7 +50,7 @@ export async function secretsMatcher(
     // Search for a private key by one line of its PEM block, which matches at any indentation.
     ...privateKeys.flatMap((key) => /^[A-Za-z0-9+/]{64}/m.exec(key.expose()) ?? []),
   ];
-  const needles = values.flatMap((value) => [value, ...base64Forms(value)]);
+  const needles = values.filter(isSearchable).flatMap((value) => [value, ...base64Forms(value)]);
   const clusterIds = new Set(await readClusterIdDigests(store, bundle));
   const hasClusterId = (text: string): boolean =>
     [...text.matchAll(/\b(?:id|clusterID)\\?["']?: *\\?["']?([\w+/-]{43}=)/g)].some(([, id = '']) =>
