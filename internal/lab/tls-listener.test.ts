@@ -6,9 +6,14 @@ import {
   createCa,
   etcdClientProfile,
   issueLeaf,
+  keyObjectOf,
+  parseCertificate,
+  parsePrivateKey,
+  readX509,
   talosAdminProfile,
 } from '../../pkg/pki/index.ts';
 import { probeTls, type TlsProbe } from '../../pkg/talos/index.ts';
+import { aRawCa } from '../../test/builders/raw-ca.ts';
 import { createTlsListener, type TlsListener, type TlsMaterial } from './tls-listener.ts';
 
 const DAY_MS = 86_400_000;
@@ -67,6 +72,17 @@ describe('a TLS listener of the lab', () => {
 
     expect((await probe(listener, await admin(old))).verdict).toBe('accepted');
     expect((await probe(listener, await admin(next))).verdict).toBe('accepted');
+  });
+
+  it('accepts a client under an intermediate CA only if it presents that CA', async () => {
+    const issuer = readX509(old.certificate.der).subject;
+    const { crt, key } = aRawCa({ signer: keyObjectOf(old.key), issuer });
+    const intermediate = { certificate: parseCertificate(crt), key: parsePrivateKey(key) };
+    const client = await admin(intermediate);
+    const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] });
+
+    expect((await probe(listener, { ...client, intermediates: [intermediate.certificate] })).verdict).toBe('accepted');
+    expect((await probe(listener, client)).verdict).not.toBe('accepted');
   });
 
   it('sends an unknown-authority alert to a client whose CA only shares its name with an accepted CA', async () => {

@@ -22,7 +22,7 @@ describe('a CA to rotate to', () => {
     expect(found).not.toContain(ca.key.split('\n').at(-4));
   });
 
-  it.each(['version 1', 'version 2', 'RSA 1024', 'P-224'])(
+  it.each(['version 1', 'version 2', 'RSA 1024', 'P-224', 'a malformed extension that Go skips'])(
     'is refused with %s, although a cluster may have it',
     (name) => {
       expect(whyCaIsRefused(ODD_CAS[name] ?? aRawCa())).toMatch(/^certs.os.crt: /);

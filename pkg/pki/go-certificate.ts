@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { createPublicKey } from 'node:crypto';
+import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { Certificate } from './certificate.ts';
 import { childrenOf, type DerValue, readDer } from './der.ts';
 import {
@@ -20,7 +20,7 @@ import {
   textOf,
 } from './der-shapes.ts';
 import { keyTypeOf } from './key-types.ts';
-import { fieldsOf } from './lint.ts';
+import { fieldsOf, mayIssue } from './lint.ts';
 import { EXTENSIONS } from './x509-fields.ts';
 
 // The forms of a certificate that are known to work in Go, from crypto/x509/parser.go of Go 1.26 and 1.27. OpenSSL reads
@@ -184,5 +184,7 @@ function extensionFault(certificate: Certificate): string | undefined {
     if (!hasShape(value, known.shape)) return `has a malformed or unusual value in its ${known.name} extension`;
     if (critical && !hasShape(value, known.critical ?? anything)) return `marks its ${known.name} as critical`;
   }
-  return undefined;
+  // Go skips the inside of some extensions, but clients that use OpenSSL would not trust the CA.
+  const isIgnored = mayIssue(certificate) && !new X509Certificate(certificate.der).ca;
+  return isIgnored ? 'has an extension that OpenSSL finds malformed' : undefined;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ODD_CAS } from '../../test/builders/odd-cas.ts';
+import { ODD_CAS, ORDINARY_CAS } from '../../test/builders/odd-cas.ts';
 import { aRawCa, rsaKey } from '../../test/builders/raw-ca.ts';
 import { CLIENT_PAIRS, chainsPresented, replaceCa, replaceServiceAccountKey } from '../../test/support/foreign-keys.ts';
 import { certificatesInUse, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
@@ -10,6 +10,9 @@ describe('what a cluster already runs with', () => {
   it.each(Object.entries(ODD_CAS).filter(([name]) => !slow.test(name)))('can be replaced: a CA with %s', (_name, ca) =>
     expect(replaceCa(ca)).resolves.toBeUndefined(),
   );
+
+  it('can be replaced: a CA for any extended key usage', () =>
+    expect(replaceCa(ORDINARY_CAS['any extended key usage'] ?? aRawCa())).resolves.toBeUndefined());
 
   it('can be replaced: a service-account key of 1024 bits', async () => {
     const key = rsaKey(1024).export({ type: 'pkcs1', format: 'pem' }).toString();

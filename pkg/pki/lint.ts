@@ -3,7 +3,7 @@ import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { KEY_ALGORITHMS, KEY_TYPES, type KeyAlgorithm, keyTypeOf } from './key-types.ts';
 import { isMlDsa } from './ml-dsa.ts';
 import { keyFits } from './private-key.ts';
-import { EXTENDED_KEY_USAGES, EXTENSIONS, readX509, type X509Fields } from './x509-fields.ts';
+import { EXTENDED_KEY_USAGES, EXTENSIONS, NAME_CONSTRAINTS, readX509, type X509Fields } from './x509-fields.ts';
 
 /** The rules that a certificate can violate. */
 export type LintRule =
@@ -169,9 +169,14 @@ export function actsAsCa(certificate: Certificate): boolean {
   return certificate.isCa || fieldsOf(certificate).version < 3;
 }
 
+/** Whether Go accepts the certificates that this one signs, once it is trusted. */
+export function mayIssue(certificate: Certificate): boolean {
+  return actsAsCa(certificate) && (fieldsOf(certificate).keyUsages?.includes('keyCertSign') ?? true);
+}
+
 /** Whether a CA limits the names that it may issue certificates for. */
 export function hasNameConstraints(certificate: Certificate): boolean {
-  return fieldsOf(certificate).extensions.some(({ oid }) => oid === '2.5.29.30');
+  return fieldsOf(certificate).extensions.some(({ oid }) => oid === NAME_CONSTRAINTS);
 }
 
 /**

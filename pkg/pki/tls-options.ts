@@ -1,8 +1,10 @@
+import { X509Certificate } from 'node:crypto';
 import { DEFAULT_CIPHERS, type SecureContextOptions } from 'node:tls';
 import type { Certificate } from './certificate.ts';
 import { childrenOf, readDer, writeDer } from './der.ts';
-import { fieldsOf, isIntermediate } from './lint.ts';
+import { fieldsOf, mayIssue } from './lint.ts';
 import { writePemBlock } from './pem.ts';
+import { EXTENDED_KEY_USAGES, EXTENSIONS, type ExtensionField, NAME_CONSTRAINTS } from './x509-fields.ts';
 
 /**
  * The options that make Node's TLS trust these CAs as Go's does.
@@ -23,19 +25,48 @@ export function trusting(
   };
 }
 
-/** The DER of `[0] version 3`, and of `[3]` with the one extension `basicConstraints: CA:TRUE`. */
+/** The DER of `[0] version 3`, and of the extension `basicConstraints: CA:TRUE`. */
 const VERSION_3 = Buffer.from('a003020102', 'hex');
-const IS_CA = Buffer.from('a310300e300c0603551d13040530030101ff', 'hex');
+const IS_CA = Buffer.from('300c0603551d13040530030101ff', 'hex');
+
+const anchors = new WeakMap<Certificate, string>();
+
+function anchorOf(certificate: Certificate): string {
+  const anchor = anchors.get(certificate) ?? (isOnlyGoCa(certificate) ? plainCopy(certificate) : certificate.pem);
+  anchors.set(certificate, anchor);
+  return anchor;
+}
 
 /**
- * Go takes any trusted certificate from before X.509 version 3 as a CA, and OpenSSL only a root of version 1. So OpenSSL
- * gets the others with basic constraints added. That voids their signature, which nobody checks on a trust anchor.
+ * Whether Go takes this certificate as a CA where OpenSSL may not: it is from before X.509 version 3, has a malformed
+ * extension that Go skips, or allows any extended key usage.
  */
-function anchorOf(certificate: Certificate): string {
-  const { version } = fieldsOf(certificate);
-  if (version >= 3 || (version === 1 && !isIntermediate(certificate))) return certificate.pem;
+function isOnlyGoCa(certificate: Certificate): boolean {
+  return mayIssue(certificate) && (allowsAny(certificate) || !new X509Certificate(certificate.der).ca);
+}
+
+function allowsAny(certificate: Certificate): boolean {
+  return fieldsOf(certificate).extendedKeyUsages?.includes(EXTENDED_KEY_USAGES.any) === true;
+}
+
+/**
+ * The certificate in version 3, with only the extensions that identify it or limit it in Go. That voids its signature,
+ * which nobody checks on a trust anchor.
+ */
+function plainCopy(certificate: Certificate): string {
   const [body, ...signature] = childrenOf(readDer(certificate.der)[0]);
-  const fields = childrenOf(body).filter(({ tag }) => tag !== 0xa0 && tag !== 0xa3);
-  const upgraded = writeDer(0x30, VERSION_3, ...fields.map(({ whole }) => whole), IS_CA);
-  return writePemBlock('CERTIFICATE', writeDer(0x30, upgraded, ...signature.map(({ whole }) => whole)));
+  const parts = childrenOf(body);
+  const { extensions } = fieldsOf(certificate);
+  const limits: readonly string[] = [EXTENSIONS.subjectKeyId, EXTENSIONS.basicConstraints, NAME_CONSTRAINTS];
+  const isKept = ({ oid, critical }: ExtensionField): boolean =>
+    oid === EXTENSIONS.extendedKeyUsage ? !allowsAny(certificate) : critical || limits.includes(oid);
+  const written = parts.filter(({ tag }) => tag === 0xa3).flatMap((list) => childrenOf(childrenOf(list)[0]));
+  const kept = extensions.flatMap((extension, index) => (isKept(extension) ? (written[index]?.whole ?? []) : []));
+  const copy = writeDer(
+    0x30,
+    VERSION_3,
+    ...parts.filter(({ tag }) => tag !== 0xa0 && tag !== 0xa3).map(({ whole }) => whole),
+    writeDer(0xa3, writeDer(0x30, ...(certificate.isCa ? kept : [IS_CA]))),
+  );
+  return writePemBlock('CERTIFICATE', writeDer(0x30, copy, ...signature.map(({ whole }) => whole)));
 }

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { Certificate } from './certificate.ts';
-import { actsAsCa } from './lint.ts';
+import { mayIssue } from './lint.ts';
 import { EXTENDED_KEY_USAGES, readX509, type X509Fields } from './x509-fields.ts';
 
 /** Why a leaf is not trusted. */
@@ -68,7 +68,7 @@ function judge(
   options: VerifyOptions & { readonly fields: X509Fields },
 ): VerifyResult {
   const rootFields = readX509(root.der);
-  if (!actsAsCa(root) || !(rootFields.keyUsages?.includes('keyCertSign') ?? true)) {
+  if (!mayIssue(root)) {
     return refuse('issuer-not-a-ca', leaf, `${root.fingerprint} signed it but is not allowed to sign certificates`);
   }
   for (const [what, certificate] of [

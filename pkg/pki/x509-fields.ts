@@ -58,6 +58,9 @@ export const EXTENSIONS = {
   extendedKeyUsage: '2.5.29.37',
 } as const;
 
+/** The dotted OID of the name constraints, whose value is not read here. */
+export const NAME_CONSTRAINTS = '2.5.29.30';
+
 /** Dotted OIDs of the extended key usages that Talos's certificates carry. */
 export const EXTENDED_KEY_USAGES = {
   server: '1.3.6.1.5.5.7.3.1',
