@@ -333,15 +333,22 @@ describe('ichor cluster import', () => {
     assert.match(readFileSync(join(folder.path, 'seed', 'talosconfig'), 'utf8'), /\[fd00::1\]/);
   });
 
-  it('never overwrites an existing bundle', async () => {
+  it('never overwrites an existing bundle, and says first to keep using its directory', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['cluster', 'import', '--dir', '.'], { directory: folder.path });
 
+    const [error, first = '', check, last = ''] = run.stderr.split('\n');
     assert.deepEqual(
-      [run.code, run.stderr],
-      [4, `error: ${folder.path}/secrets.yaml already exists\nChoose another --dir. Nothing was changed.\n`],
+      [run.code, error, check],
+      [
+        4,
+        `error: ${folder.path}/secrets.yaml already exists`,
+        `To check it, run: ichor cluster status --dir ${folder.path}`,
+      ],
     );
+    assert.match(first, /keep using this directory.*earlier etcd backups/);
+    assert.match(last, /choose another --dir\. Nothing was changed/);
   });
 });
 

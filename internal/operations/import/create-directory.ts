@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { type BundleDocument, BundleError, createEnvelope } from '../../../pkg/bundle/index.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { letIntoGit, renewGitRules } from '../../store/directory/git-guard.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT, HISTORY_DOCUMENT, isDocumentName } from '../../store/documents.ts';
 import { documentPath, sealDocument } from '../../store/files/document-files.ts';
@@ -31,7 +32,13 @@ export interface NewDirectory {
 /** Checks that an import would overwrite no bundle. Errors: `refused` if the directory already has one. */
 export function checkNoBundle(directory: string): void {
   const found = findBundle(directory);
-  if (found !== undefined) throw alreadyExists(found);
+  if (found === undefined) return;
+  const advice = [
+    "If it is this cluster's, skip the import and keep using this directory, which has the keys of earlier etcd backups.",
+    `To check it, run: ichor cluster status --dir ${shellQuote(directory)}`,
+    'For another cluster, or if the status says to import again, choose another --dir. Nothing was changed.',
+  ];
+  throw new OperationError('refused', `${found} already exists`, advice.join('\n'));
 }
 
 /** Creates a cluster directory. Never replaces a file. The bundle is written last, so a failed import can be repeated. */
