@@ -1,7 +1,8 @@
+import { Document } from 'yaml';
 import { caOf, type SecretsBundle } from './bundle.ts';
 import { type BundleDocument, documentOf } from './document.ts';
 import { BundleError } from './error.ts';
-import { CAS_IN_FILE_ORDER, type FieldPath, TALOSCTL_LAYOUT } from './layout.ts';
+import { CAS_IN_FILE_ORDER, type FieldPath, type Layout, TALOSCTL_LAYOUT, TERRAFORM_LAYOUT } from './layout.ts';
 import { encodePem } from './material.ts';
 
 /** The secrets for a new bundle, taken from a control plane config or from another tool's files. */
@@ -29,9 +30,20 @@ export function bundleFromParts(
   }
 }
 
+/** As {@link bundleFromParts}, in the JSON of Terraform's `machine_secrets`, where an unused encryption key is null. */
+export function terraformJsonFromParts(parts: BundleParts, { path }: { readonly path: string }): BundleDocument {
+  const tree = new Document({});
+  for (const [field, value] of fieldsIn(TERRAFORM_LAYOUT, parts)) tree.setIn(field, value ?? null);
+  const plain = new TextEncoder().encode(`${JSON.stringify(tree, undefined, 2)}\n`);
+  return documentOf({ path, plain, protection: undefined, original: undefined });
+}
+
 /** Every field of a bundle, in the layout and order of `talosctl gen secrets`. Exposes the keys. */
 export function bundleFields(parts: BundleParts): [FieldPath, string][] {
-  const layout = TALOSCTL_LAYOUT;
+  return fieldsIn(TALOSCTL_LAYOUT, parts).filter((entry): entry is [FieldPath, string] => entry[1] !== undefined);
+}
+
+function fieldsIn(layout: Layout, parts: BundleParts): [FieldPath, string | undefined][] {
   const values: [FieldPath, string | undefined][] = [
     [layout.clusterId, parts.clusterId],
     [layout.clusterSecret, parts.clusterSecret.expose()],
@@ -48,7 +60,7 @@ export function bundleFields(parts: BundleParts): [FieldPath, string][] {
     values.push([layout.cas[target].certificate, encodePem(ca.certificate.pem)]);
     values.push([layout.cas[target].key, encodePem(ca.key.expose())]);
   }
-  return values.filter((entry): entry is [FieldPath, string] => entry[1] !== undefined);
+  return values;
 }
 
 /** Writes YAML as talosctl does, with four-space indents and no unnecessary quotes. */

@@ -22,7 +22,8 @@ export function pulumiSecrets(text: string): object {
   return JSON.parse(camelCase);
 }
 
-function machineSecrets(text: string): object {
+/** The value `machine_secrets` of Terraform's Talos provider for a bundle. */
+export function machineSecrets(text: string): object {
   const { cluster, trustdinfo, secrets, certs } = parse(text);
   const pair = (name: string): object => ({ cert: certs[name].crt, key: certs[name].key });
   return {

@@ -8,6 +8,7 @@ export const clusterBundleExport: Command = {
   original        the stored file, still encrypted if it is
   talosctl        decrypted, in the layout of talosctl gen secrets
   terraform       the same file, and the commands that load it into a Terraform state
+  terraform-json  decrypted JSON of Terraform's machine_secrets, if no resource holds them
   cluster-api     the Secrets of a Cluster API Cluster, and the commands that apply them
   changed-fields  decrypted JSON of the fields that rotations changed, for a password manager
 
@@ -24,7 +25,7 @@ The file gets mode 0600. Keys are never printed to a terminal.`,
     {
       flags: '--format <format>',
       summary: 'what to export',
-      choices: ['original', 'talosctl', 'terraform', 'cluster-api', 'changed-fields'],
+      choices: ['original', 'talosctl', 'terraform', 'terraform-json', 'cluster-api', 'changed-fields'],
       default: 'original',
     },
     {

@@ -40,9 +40,13 @@ import { readerAdvice, warningsField } from '../readers.ts';
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
   talosctl: 'talosctl',
   terraform: 'talosctl',
+  'terraform-json': 'terraform-json',
   'cluster-api': 'talosctl',
   'changed-fields': 'changed-fields',
 };
+
+/** The formats that can go to a pipe. */
+const PIPED: readonly string[] = ['talosctl', 'terraform-json', 'changed-fields'];
 
 /** For each `--format`, the command that the user loads the export with. */
 const READERS: Readonly<Record<string, string>> = { terraform: 'terraform import', 'cluster-api': 'kubectl apply' };
@@ -89,7 +93,8 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const saved = (await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [];
   const notes = [...missing, ...kept, ...saved];
   // An ignored export is the usual result, so the JSON has no warning for it.
-  for (const note of [...notes, ...(await ignoredExportNotes(path, exported))]) output.say(`note: ${note}`);
+  const asides = [...(await ignoredExportNotes(path, exported)), ...formatNotes(format)];
+  for (const note of [...notes, ...asides]) output.say(`note: ${note}`);
   await output.result(
     {
       path,
@@ -107,6 +112,12 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/** An import of `terraform output -json` cannot tell whether the state has the resource, so the export says this. */
+function formatNotes(format: ExportFormat): string[] {
+  if (format !== 'terraform-json') return [];
+  return ['if a talos_machine_secrets resource holds these secrets, use --format terraform instead'];
 }
 
 async function saveFile(
@@ -202,7 +213,7 @@ async function newFileName(
   const isAge =
     list(options, 'recipient') !== undefined ||
     (format === undefined && (await cluster.store.readBundle()).encryption === 'age');
-  const extension = `${format === 'changed-fields' ? 'json' : 'yaml'}${isAge ? '.age' : ''}`;
+  const extension = `${format === 'changed-fields' || format === 'terraform-json' ? 'json' : 'yaml'}${isAge ? '.age' : ''}`;
   return `${name}-export-${time}-${randomBytes(3).toString('hex')}.${extension}`;
 }
 
@@ -220,8 +231,8 @@ function checkOptions({ options, environment, output }: Invocation): void {
       'Pipe the output to a program, or name a file.',
     );
   }
-  if ((format !== 'talosctl' && format !== 'changed-fields') || output.format !== 'text') {
-    throw new CliError('usage', '--to - requires --format talosctl or changed-fields, and no --output');
+  if (!PIPED.includes(format ?? '') || output.format !== 'text') {
+    throw new CliError('usage', '--to - requires --format talosctl, terraform-json or changed-fields, and no --output');
   }
 }
 

@@ -9,6 +9,7 @@ import {
   exportFingerprint,
   type SecretsBundle,
   TALOSCTL_LAYOUT,
+  terraformJsonFromParts,
 } from '../../../pkg/bundle/index.ts';
 import type { CaTarget } from '../../../pkg/pki/index.ts';
 import type { Inventory } from '../../rotation/history/custody.ts';
@@ -20,9 +21,10 @@ import { inventoryOf, inventoryOfExport } from './inventory.ts';
 /**
  * - `original`: the stored file, still encrypted if it is.
  * - `talosctl`: the decrypted layout of `talosctl gen secrets`, which `terraform import` also reads.
+ * - `terraform-json`: the decrypted JSON of Terraform's `machine_secrets`.
  * - `changed-fields`: a decrypted JSON object of the fields that rotations have changed.
  */
-export type ExportFormat = 'original' | 'talosctl' | 'changed-fields';
+export type ExportFormat = 'original' | 'talosctl' | 'terraform-json' | 'changed-fields';
 
 /** How to export a bundle. */
 export interface ExportOptions {
@@ -57,6 +59,7 @@ export async function exportBundle(
   const { bundle } = document;
   if (format === 'original') return exportDocument(document, options);
   if (format === 'talosctl') return exportDocument(bundleFromParts(options.bundle ?? bundle, options), options);
+  if (format === 'terraform-json') return exportDocument(terraformJsonFromParts(bundle, options), options);
   const rotated = (await store.listOperations())
     .filter(({ status }) => status.completedAt !== undefined)
     .flatMap((operation) => targetsOfOperation(operation));

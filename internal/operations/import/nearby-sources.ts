@@ -10,7 +10,7 @@ import { collectFiles, SEARCH_LIMITS, secretsMatcher, workTreesOf } from '../sta
 /** A file in which the owner seems to keep the cluster's bundle. */
 export interface NearbySource {
   readonly path: string;
-  readonly kind: 'bundle' | 'Terraform state';
+  readonly kind: 'bundle' | 'Terraform state' | 'Terraform JSON';
   /** Set if it is encrypted, and so may be another cluster's. */
   readonly encrypted?: EncryptedFile;
   /** Whether Ichor would use it as it is, with its folder as the cluster directory. */
@@ -57,7 +57,8 @@ async function kindOf(text: string, path: string, bundle: SecretsBundle): Promis
     () => undefined,
   );
   if (found === undefined || differingTargets(found.document.bundle, bundle).length > 0) return undefined;
-  if (found.source.kind === 'terraform') return 'Terraform state';
+  if (found.source.kind === 'terraform')
+    return found.source.resource === undefined ? 'Terraform JSON' : 'Terraform state';
   return found.source.kind === 'bundle' ? 'bundle' : undefined;
 }
 

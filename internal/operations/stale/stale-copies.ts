@@ -148,8 +148,10 @@ function foundCopy(group: readonly StaleFile[], to: RotationSource | undefined, 
     return { what: listed(files), refresh, files };
   }
   const what = `The Terraform state in ${listed(files)}`;
-  if (resources.length > 0)
-    return { ...sourceCopy({ kind: 'terraform' }, to), what: `${what} (${printable(resources.join(', '))})`, files };
+  if (resources.length > 0) {
+    const resource = printable(resources.join(', '));
+    return { ...sourceCopy({ kind: 'terraform', resource }, to), what: `${what} (${resource})`, files };
+  }
   return {
     what,
     refresh: 'Do not apply until Terraform reads the new bundle: it could restore the old configs.',
@@ -240,8 +242,15 @@ function sourceCopy(origin: Origin, to: RotationSource | undefined): StaleCopy {
 
 function exportedTo({ kind, path, resource }: Origin): StaleCopy {
   const exported = (format: string): Pick<StaleCopy, 'export'> => ({ export: { format } });
+  if (kind === 'terraform' && resource === undefined) {
+    // The import saw no resource to replace. An ephemeral one leaves none, and its owner keeps the secrets as JSON.
+    const refresh =
+      'Do not apply until Terraform reads the new secrets: talos_machine would restore the old configs. Replace the JSON that it reads with this export:';
+    const what = `The Terraform machine_secrets that were ${path === undefined ? 'piped into the import' : `imported from ${path}`}`;
+    return { what, refresh, ...exported('terraform-json') };
+  }
   if (kind === 'terraform') {
-    const what = `The Terraform state (${resource ?? path ?? 'machine_secrets'})`;
+    const what = `The Terraform state (${resource})`;
     const refresh =
       'Do not apply until the state has the new bundle: talos_machine would restore the old configs. Export it and follow the printed steps:';
     return { what, refresh, ...exported('terraform') };

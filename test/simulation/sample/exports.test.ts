@@ -1,5 +1,5 @@
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { readBackupKeys } from '../../../internal/store/backup-keys.ts';
 import { readHistory } from '../../../internal/store/cluster-history.ts';
@@ -8,6 +8,7 @@ import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
 import { createEnvelope } from '../../../pkg/bundle/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { bundleFixture } from '../../builders/bundle.ts';
+import { machineSecrets } from '../../builders/terraform.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 
 const ROTATE = 'cluster rotate --only etcd-encryption --yes --follow --settle 1s';
@@ -69,12 +70,31 @@ it('a rotation prunes only the retired keys that an export holds, and that expor
   expect([await retired(path), await retired(join(path, 'imported'))]).toEqual([1, 3]);
 });
 
+it("the advice after an import of Terraform's JSON exports that layout, which imports as the same bundle", async () => {
+  const { ichor, path, read } = await aCluster(1);
+  writeFileSync(join(path, 'note.json'), JSON.stringify(machineSecrets(read('secrets.yaml'))));
+  exited(await ichor(`${IMPORT} note.json`));
+
+  const summary = exited(await ichor(`${ROTATE} --dir imported`));
+  const advice = /Now stale: The Terraform .*note\.json.* ichor (cluster bundle-export .*)/.exec(summary);
+  expect(advice?.[0]).not.toContain('state');
+  const exported = JSON.parse(exited(await ichor(`${advice?.[1]} -o json`)));
+  const piped = exited(await ichor('cluster bundle-export --dir imported --format terraform-json --to -'));
+  exited(await ichor(`${IMPORT.replace('imported', 'again')} ${exported.path}`));
+
+  expect([exported.path, exported.steps]).toEqual([expect.stringMatching(/\.json$/), undefined]);
+  expect(read(basename(exported.path))).toBe(piped);
+  expect(JSON.parse(piped)).toEqual(machineSecrets(read('imported/secrets.yaml')));
+  expect(read('again/secrets.yaml')).toBe(read('imported/secrets.yaml'));
+});
+
 it('--force replaces an export in any format, unless the store is a stale copy, and keeps what a clone lacks', async () => {
   const { ichor, path, read } = await aCluster(1);
   const formats = [
     '',
     ` --recipient ${OTHER}`,
     ' --format talosctl',
+    ' --format terraform-json',
     ' --format changed-fields',
     ' --format cluster-api prod',
   ];

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { aTerraformState } from '../../builders/terraform.ts';
+import { aTerraformState, machineSecrets } from '../../builders/terraform.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { exited } from './cli-cluster.ts';
 
@@ -23,6 +23,7 @@ async function importBeside(name: string, content: (bundle: string) => string) {
 it.each([
   ['talos/secrets.yaml', String, /is this cluster's bundle.*status --dir \S+talos$/],
   ['infra/terraform.tfstate', (prod) => aTerraformState({ prod }), /is this cluster's Terraform state.*--secrets/],
+  ['infra/talos.json', (prod) => JSON.stringify(machineSecrets(prod)), /is this cluster's Terraform JSON.*--secrets/],
 ])('an import from the cluster names %s, with a command that works', async (name, content, warning) => {
   const { run, warnings } = await importBeside(name, content);
 

@@ -10,7 +10,7 @@ it('the summary and report of a leak response say that an excluded worker still 
   writeFileSync(join(path, 'old token.txt'), world.bundle.trustdToken.expose());
   exited(await ichor(`${rotate} --await-approval`), 'handoff');
 
-  for (const format of ['talosctl', 'terraform', 'cluster-api', 'changed-fields']) {
+  for (const format of ['talosctl', 'terraform', 'terraform-json', 'cluster-api', 'changed-fields']) {
     const run = await ichor(`cluster bundle-export --format ${format} --to out.yaml`);
     exited(run, 'refused');
     expect(run.stderr).toContain('is in progress');
