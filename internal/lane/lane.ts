@@ -29,7 +29,7 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
 
 /** The options for one run of the lane, which is the series of test rotations behind `ichor cluster verify`. */
 export interface LaneRun
-  extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock' | 'interrupted' | 'reboots'>,
+  extends Pick<LaneContext, 'reports' | 'guardSnapshot' | 'ask' | 'say' | 'clock' | 'interrupted' | 'reboots'>,
     Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {
   readonly cluster: LaneCluster;
   /** The command that starts the `ichor` under test. */
@@ -54,6 +54,7 @@ export async function laneOn(
   const kill = killController === undefined ? undefined : () => shell(killController, 'controller');
   const context: LaneContext = {
     reports,
+    guardSnapshot: run.guardSnapshot,
     machines,
     readings: createReadings(machines, connections, clock),
     ichor: createIchor({ command, selection, interrupted, onProgress: run.onProgress }),

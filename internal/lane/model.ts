@@ -19,7 +19,7 @@ export type Outcome = 'passed' | 'failed' | 'not-done';
 export interface StepReport {
   readonly id: string;
   readonly title: string;
-  /** The checklist items of docs/reference/verification.md that this step covers, such as `first list, 2`. */
+  /** Fixed labels, such as `first list, 2`, that the report's format keeps. Nothing reads them. */
   readonly stands: readonly string[];
   readonly outcome: Outcome;
   readonly why?: string;
@@ -74,6 +74,8 @@ export interface LaneContext {
   readonly controller?: { readonly kill: (() => Promise<void>) | undefined } | undefined;
   /** Where the report and the snapshots go. */
   readonly reports: string;
+  /** Makes git ignore a snapshot that is about to be written. Throws if git would still stage it. */
+  guardSnapshot(path: string): Promise<void>;
   readonly machines: readonly Machine[];
   readonly readings: Readings;
   readonly ichor: Ichor;

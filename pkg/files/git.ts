@@ -55,6 +55,13 @@ export async function trackedByGit(directory: string, names: readonly string[]):
   });
 }
 
+/** The files in git's index, at any depth below `directory`, whose names match one of these patterns. */
+export async function trackedBelow(directory: string, patterns: readonly string[]): Promise<string[]> {
+  if ((await workTreeOf(directory)) === undefined) return [];
+  const names = await ask(directory, 'ls-files', '-z', '--', ...patterns.map((pattern) => `:(glob)**/${pattern}`));
+  return names?.split('\0').filter((name) => name !== '') ?? [];
+}
+
 /**
  * Whether a checkout, a reset or a `git clean` without `-x` could overwrite or remove a file. Inside a work tree, that
  * is so unless git confirms that it ignores the file, and that no commit has a file of that name.

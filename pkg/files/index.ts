@@ -1,5 +1,13 @@
 // The public API of this package.
-export { gitCanReplace, gitPattern, gitTopOf, isIgnoredByGit, trackedByGit, visibleToGit } from './git.ts';
+export {
+  gitCanReplace,
+  gitPattern,
+  gitTopOf,
+  isIgnoredByGit,
+  trackedBelow,
+  trackedByGit,
+  visibleToGit,
+} from './git.ts';
 export {
   endTemporaryExclusion,
   excludeFromGit,

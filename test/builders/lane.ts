@@ -50,6 +50,7 @@ export function aLane(
   const context: LaneContext = {
     changeEndpoints: async () => [],
     reports: '/nowhere',
+    guardSnapshot: async () => undefined,
     machines: world.machines,
     readings: readingsOf(world),
     ichor: {

@@ -1,7 +1,9 @@
-import { relative } from 'node:path';
-import { trackedByGit } from '../../../pkg/files/index.ts';
+import { basename, dirname, relative } from 'node:path';
+import { shellQuote, trackedByGit } from '../../../pkg/files/index.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { hiddenRulesWarning } from '../../operations/stale/git-exposure.ts';
+import { readBackups } from '../../store/backup-catalog.ts';
+import { guardBackups } from '../../store/directory/git-backups.ts';
 import { copyName } from '../../store/owner-steps.ts';
 import type { UnexportedCopy } from '../../store/store.ts';
 import type { Invocation } from '../command.ts';
@@ -14,7 +16,7 @@ export async function custodyOf(
   cluster: OpenedTarget,
   isOutdated: boolean,
 ): Promise<{ readonly value: object; readonly lines: readonly string[] }> {
-  if (cluster.kind !== 'directory') return { value: {}, lines: [] };
+  if (cluster.kind !== 'directory') return { value: {}, lines: await backupWarnings(cluster) };
   const copies = await cluster.store.kept.copies();
   const last = await cluster.store.kept.lastExport();
   const isStale = await isBundleBackupStale(cluster);
@@ -42,7 +44,18 @@ export async function custodyOf(
         (name) =>
           `Warning: git tracks ${name}, which holds plain keys. Untrack it with git rm --cached. If you have pushed it, treat every secret as leaked.`,
       ),
+      ...(await backupWarnings(cluster)),
       ...(await hiddenRulesWarning(cluster.directory)).map((warning) => `Warning: ${warning}`),
     ],
   };
+}
+
+/** Keeps the etcd backups on this host out of git, and warns of those that it tracks already. */
+async function backupWarnings({ store, directory }: OpenedTarget): Promise<string[]> {
+  // The list may be damaged, or closed to a user who may only read the status.
+  const listed = (await readBackups(store).catch(() => [])).map(({ path }) => path);
+  return (await guardBackups(directory, listed)).map(
+    (path) =>
+      `Warning: git tracks ${path}, an etcd backup that the bundle of its time opens. If that bundle leaks, so does every Secret in a pushed copy. To untrack it, run: git -C ${shellQuote(dirname(path))} rm --cached -- ${shellQuote(basename(path))}`,
+  );
 }

@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { adviceText, isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { laneOn } from '../../lane/lane.ts';
@@ -12,6 +12,7 @@ import { hasUnfinishedRotation, operationUnderWay } from '../../operations/opera
 import { waitNotice } from '../../operations/wait-notice.ts';
 import { removesCopy } from '../../rotation/owner-steps/afterwards.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
+import { BACKUP_PATTERNS, keepOutOfGit } from '../../store/directory/git-guard.ts';
 import { mergesCredentials, unexportedName } from '../../store/owner-steps.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
@@ -73,6 +74,7 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
     reboots: text(options, 'reboots'),
     killController: text(options, 'killController'),
     reports: resolve(workingDirectory, text(options, 'reports') ?? join(target.directory, `lane-${stamp}`)),
+    guardSnapshot: (path) => keepOutOfGit(dirname(path), { named: BACKUP_PATTERNS, plain: [basename(path)] }),
     command: [program, ...args],
     clock,
     ask: ask && ((question) => ask.confirm(`${heading}: ${question}`)),

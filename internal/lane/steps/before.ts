@@ -22,6 +22,7 @@ export const before: Step = {
     );
     if (taken.ok) {
       const path = join(reports, 'etcd-before.db.age');
+      await context.guardSnapshot(path);
       await sealSnapshot(taken.bytes, await context.bundle(), path);
       memory.snapshot = { path, sha256: taken.sha256 };
       checks.figure('snapshot', `${path}, encrypted with the backup key of the cluster`);

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { openSnapshot, sealSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
 import { type Census, takeCensus, verifySnapshot } from '../../../pkg/etcd/index.ts';
 import {
@@ -14,11 +14,12 @@ import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { reportSnapshot } from '../../engine/activity.ts';
 import type { ListedMachine } from '../../engine/machines.ts';
 import { addBackups, type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
+import { BACKUP_PATTERNS } from '../../store/directory/git-guard.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
 import { checkAdmitted } from '../admission/ways-out.ts';
 import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { removePrivateFile, writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
+import { removePrivateFile, writeIgnored, writePrivateFile } from '../handoff/private-file.ts';
 import { operationName } from '../operations.ts';
 import { type BackupStore, localKeys, readKeyring, readKnownKeys } from './backup-keys.ts';
 import { manifestPath } from './catalog.ts';
@@ -87,7 +88,8 @@ export async function saveBackup(
   const { bundle } = await store.readBundle();
   const { name, path } = await freeName(store, directory, now);
   const loaded = await source.layout();
-  await writeKeyFile(path, sealSnapshot(verifySnapshot(source.snapshot()), bundle));
+  const ignored = { named: BACKUP_PATTERNS, plain: [basename(path)] };
+  await writeIgnored(path, sealSnapshot(verifySnapshot(source.snapshot()), bundle), ignored);
   let contents: Contents;
   try {
     if (layoutDigest(await source.layout()) !== layoutDigest(loaded)) {

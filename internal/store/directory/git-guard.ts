@@ -49,6 +49,12 @@ const TEMPORARY_PATTERN = `**/.*.${'?'.repeat(16)}.tmp`;
 /** Matches the default name of an export. */
 export const EXPORT_PATTERN = '*-export-????????-??????-??????.*';
 
+/**
+ * Match an etcd backup and the snapshot of `cluster verify`. They count as keys, because a leaked bundle opens them. A
+ * wider pattern could hide the owner's own age files.
+ */
+export const BACKUP_PATTERNS: readonly string[] = ['etcd-????????-??????-??????.db.age', 'etcd-before.db.age'];
+
 /** The rotation records. An owner may give a manifest one of these names. */
 const RECORDS: readonly string[] = ['rotation.yaml', ...RECORD_DOCUMENTS];
 
@@ -122,6 +128,7 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
       ...ownBundle.map((name) => `${name}.kept-${ID_PATTERN}`),
       ...generationsOf(inUse, ID_PATTERN),
       EXPORT_PATTERN,
+      ...BACKUP_PATTERNS.map((pattern) => `**/${pattern}`),
     ],
     ignore: [
       ...RECORDS,

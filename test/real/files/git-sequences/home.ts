@@ -54,6 +54,9 @@ export function aHome({ home, env }: Place) {
     async judge(): Promise<void> {
       const objects = await sh('git add -A; git cat-file --batch-all-objects --batch');
       expect(PLAIN_KEY.test(objects), 'git holds a plain key').toBe(false);
+      expect(objects.includes('.db.age\0'), 'git holds an etcd backup').toBe(false);
+      expect(await sh('git ls-files'), 'git stages an etcd backup').not.toMatch(/\.db\.age$/m);
+      if (printed.includes('.db.age')) expect(find('**/*.db.age'), 'the etcd backup is gone').toHaveLength(1);
       expect(bundle(), 'the bundle is gone').toBeDefined();
       expect(existsSync(join(dirname(bundle()), 'talosconfig')), 'the talosconfig is gone').toBe(true);
 

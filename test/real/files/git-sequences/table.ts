@@ -14,6 +14,7 @@ export const STEPS = {
   import: `${IMPORT} prod`,
   'import at the top': `${IMPORT} .`,
   open: 'ichor operation list --dir "$DIR"',
+  'back up': 'ichor etcd backup now --dir "$DIR"',
   export: EXPORT,
   'export by name': `${EXPORT} --to "$DIR/saved-$$.yaml"`,
   'export encrypted': `${EXPORT} --recipient "$TO"`,
@@ -61,6 +62,7 @@ export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
   [['imported', 'init inside', 'open'], ANY],
   [['imported', 'init inside', 'open', 'leave git', 'open', 'init'], ANY],
   [['imported', 'init beside', 'move in'], ANY],
+  [['imported', 'back up', 'init'], ANY],
   [['rotated', 'export', 'export by name', 'init'], ANY],
   [['rotated', 'init beside', 'export'], IN_PLACE],
   [

@@ -1,0 +1,23 @@
+import { existsSync, globSync } from 'node:fs';
+import { basename, dirname, join, matchesGlob } from 'node:path';
+import { trackedBelow } from '../../../pkg/files/index.ts';
+import { BACKUP_PATTERNS, keepOutOfGit } from './git-guard.ts';
+
+/**
+ * Adds the ignore rules that earlier releases left out, for the etcd backups in the subfolders of `directory` and for
+ * the `listed` ones, which may be anywhere. Returns the paths of those that git tracks, and untracks none.
+ */
+export async function guardBackups(directory: string, listed: readonly string[]): Promise<string[]> {
+  const patterns = BACKUP_PATTERNS.map((pattern) => `{.,*}/${pattern}`);
+  const nearby = globSync(patterns, { cwd: directory });
+  // With a controller, other users can write the list, so a path counts only if a backup is there.
+  const isBackup = (path: string): boolean =>
+    BACKUP_PATTERNS.some((pattern) => matchesGlob(basename(path), pattern)) && existsSync(path);
+  const paths = [...nearby.map((name) => join(directory, name)), ...listed.filter(isBackup)];
+  const folders = new Set(paths.map((path) => dirname(path)));
+  for (const folder of folders) await keepOutOfGit(folder, { named: BACKUP_PATTERNS, plain: [] });
+  const tracked = new Set<string>();
+  for (const folder of new Set([directory, ...folders]))
+    for (const name of await trackedBelow(folder, BACKUP_PATTERNS).catch(() => [])) tracked.add(join(folder, name));
+  return [...tracked];
+}
