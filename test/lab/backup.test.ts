@@ -76,6 +76,7 @@ describeReal('ichor etcd backup', { loopback: true }, () => {
     expect(await readFile(second.path, 'latin1')).not.toContain('/registry/');
     expect((await stat(second.path)).mode & 0o777).toBe(0o600);
     expect(await readdir(join(folder.path, 'backups'))).toEqual([
+      '.gitignore',
       `${second.name}.db.age`,
       `${second.name}.db.age.json`,
     ]);
