@@ -9,7 +9,7 @@ export function badConfigJourneyOf(seed: number, store?: Journey['store']): Jour
   const random = createRandom(seed, 'journey/bad-config');
   const version = random.pick(['1.14.1', '1.14.1', '1.15.0']);
   const size = { controlPlanes: random.pick([1, 3, 3, 5]), workers: random.pick([0, 1]) };
-  const only = random.pick<readonly Target[] | undefined>([undefined, undefined, ['etcd'], ['talos'], ['kubernetes']]);
+  const only = random.chance(0.4) ? undefined : [random.pick<Target>(['etcd', 'talos', 'kubernetes'])];
   const drawn = badConfigOf(random, size, only ?? TARGETS);
   // The only control plane keeps its API server. Without it the user must edit the config, which this one cannot.
   const isOnly = size.controlPlanes === 1 && drawn.machine === 'cp1';

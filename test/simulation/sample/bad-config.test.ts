@@ -17,7 +17,7 @@ describe('an abort repairs the node that the config broke', () => {
     ['1+0', 'etcd-client', 'cp1', 'cas', TARGETS],
     ['3+0', 'etcd', 'cp2', 'cas', TARGETS],
     ['3+0', 'kube-apiserver', 'cp2', 'cas', ['kubernetes', 'talos-token']],
-    ['3+0', 'kubelet', 'cp2', 'keys', ['service-account']],
+    ['3+0', 'etcd-client', 'cp2', 'keys', ['service-account']],
     ['5+0', 'etcd-client', 'cp3', 'cas', ['etcd']],
     ['1+2', 'kubelet', 'w1', 'cas', TARGETS],
     ['1+1', 'kubelet', 'w1', 'issuer', ['talos']],
