@@ -8,8 +8,10 @@ import {
   dial,
   type ProxySetting,
   proxyFromEnvironment,
+  retryUnsent,
   secured,
   splitAddress,
+  watchUnsent,
 } from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
 import { APID_PORT, createTalosMachine, probeTls, probeTrustd, TRUSTD_PORT } from '../../pkg/talos/index.ts';
@@ -41,17 +43,18 @@ export function createConnections(env: NodeJS.ProcessEnv = process.env): Connect
  */
 function probeHttps(probe: HttpsProbe): Promise<HttpsOutcome> {
   const signal = AbortSignal.timeout(PROBE_MS);
-  return dial({ host: probe.address, port: probe.port, proxy: probe.proxy }, signal)
-    .then((socket) => get(socket, probe, signal).finally(() => socket.destroy()))
-    .catch((error: Error) => (signal.aborted ? TIMED_OUT : endOf(error)));
+  return retryUnsent(async (pauseMs) => {
+    const socket = await dial({ host: probe.address, port: probe.port, proxy: probe.proxy }, signal);
+    return get(socket, probe, signal, pauseMs).finally(() => socket.destroy());
+  }).catch((error: Error) => (signal.aborted ? TIMED_OUT : endOf(error)));
 }
 
 const TIMED_OUT: HttpsOutcome = { kind: 'unreachable', message: `no answer within ${PROBE_MS / 1000} s` };
 
-async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Promise<HttpsOutcome> {
+async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal, pauseMs: number): Promise<HttpsOutcome> {
   const { certificate, key } = probe.credentials;
   const tls = connect({ socket, cert: certificate.pem, key: toPkcs8(key).expose(), rejectUnauthorized: false });
-  await secured(tls, signal);
+  await secured(tls, signal, pauseMs);
   return new Promise((resolve, reject) => {
     const sent = request(
       {
@@ -68,7 +71,7 @@ async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Prom
         reply.destroy();
       },
     );
-    sent.on('error', reject);
+    watchUnsent(sent).on('error', reject);
     sent.end();
   });
 }

@@ -5,7 +5,7 @@ import { joinSecretsOf } from '../../pkg/bundle/index.ts';
 import { findRemnants, REGISTRY } from '../../pkg/etcd/index.ts';
 import { acceptsToken, requestToken } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
-import { type Destination, dial, secured } from '../../pkg/net/index.ts';
+import { type Destination, dial, retryUnsent, secured, watchUnsent } from '../../pkg/net/index.ts';
 import {
   type Certificate,
   type CertificateAndKey,
@@ -120,12 +120,20 @@ interface Caller {
 }
 
 /** Sends a SelfSubjectReview, which succeeds for any authenticated caller and fails for an anonymous one. */
-async function reviewSelf(server: Destination & { ca: Certificate }, { client, headers }: Caller): Promise<Outcome> {
+function reviewSelf(server: Destination & { ca: Certificate }, caller: Caller): Promise<Outcome> {
+  return retryUnsent((pauseMs) => sendReview(server, caller, pauseMs));
+}
+
+async function sendReview(
+  server: Destination & { ca: Certificate },
+  { client, headers }: Caller,
+  pauseMs: number,
+): Promise<Outcome> {
   const { host, port, ca } = server;
   const identity = client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() };
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const socket = await dial(server, signal);
-  const tls = await secured(connect({ socket, host, ...trusting([ca]), ...identity }), signal);
+  const tls = await secured(connect({ socket, host, ...trusting([ca]), ...identity }), signal, pauseMs);
   const options = {
     host,
     port,
@@ -136,11 +144,12 @@ async function reviewSelf(server: Destination & { ca: Certificate }, { client, h
     signal,
   };
   return new Promise((resolve, reject) => {
-    request(options, (reply) => {
+    const sent = request(options, (reply) => {
       const { statusCode } = reply.resume();
       if (statusCode === 201) resolve('works');
       else resolve(statusCode === 401 ? 'refused' : 'unknown');
-    })
+    });
+    watchUnsent(sent)
       .on('error', reject)
       .end(JSON.stringify({ apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' }));
   });

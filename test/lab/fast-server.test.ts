@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { ClientRequest } from 'node:http';
+import { createServer } from 'node:https';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -48,4 +49,78 @@ it.each([false, true])('a busy host reaches a server that answers at once (HTTPS
   const reply = await client.request({ method: 'GET', path: '/', doing: 'ask' }).finally(() => client.close());
 
   expect({ probe, reply }).toEqual({ probe: { kind: 'answered', status: 200 }, reply: {} });
+});
+
+/** A server whose session ticket is still arriving for the first `times` requests. */
+async function aServerWithUnreadTickets(times: number) {
+  const workerData = { cert: served.certificate.pem, key: toPkcs8(served.key).expose() };
+  const worker = new Worker(SERVER, { eval: true, workerData });
+  const [port] = await once(worker, 'message');
+  const { onSocket } = ClientRequest.prototype;
+  // A ticket in pieces leaves unread bytes, on which Node.js ends the request like this, before it has a socket.
+  const hangUp = Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' });
+  const taken = vi.spyOn(ClientRequest.prototype, 'onSocket').mockImplementation(function (socket) {
+    onSocket.call(this, socket, taken.mock.calls.length <= times ? hangUp : undefined);
+  });
+  const trusted = getCACertificates();
+  setDefaultCACertificates([ca]);
+  onTestFinished(async () => {
+    taken.mockRestore();
+    setDefaultCACertificates(trusted);
+    await worker.terminate();
+  });
+  const { probeHttps, kube } = createConnections({});
+  const proxy = `https://127.0.0.1:${port}`;
+  const client = kube({
+    server: proxy,
+    trust: parseCertificates(ca, 'the CA'),
+    credentials: { kind: 'anonymous' },
+    proxy,
+  });
+  onTestFinished(() => client.close());
+  return {
+    taken,
+    probe: () => probeHttps({ address: '127.0.0.1', port, path: '/', credentials: served, proxy }),
+    post: () => client.request({ method: 'POST', path: '/', doing: 'ask' }),
+  };
+}
+
+it.each([
+  ['probe', { kind: 'answered', status: 200 }],
+  ['post', {}],
+])('a %s through an HTTPS proxy is repeated if Node.js hangs up before sending it', async (call, answer) => {
+  const server = await aServerWithUnreadTickets(1);
+
+  expect(await server[call]()).toEqual(answer);
+  expect(server.taken).toHaveBeenCalledTimes(2);
+});
+
+it('a request is repeated only once, and counts as not sent', async () => {
+  const { post, taken } = await aServerWithUnreadTickets(Infinity);
+
+  await expect(post()).rejects.toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
+  expect(taken).toHaveBeenCalledTimes(2);
+});
+
+it('a request that the server has received is not repeated', async () => {
+  let requests = 0;
+  const server = createServer({ cert: served.certificate.pem, key: toPkcs8(served.key).expose() }, ({ socket }) => {
+    requests++;
+    socket.destroy();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const client = createConnections({}).kube({
+    server: `https://127.0.0.1:${server.address().port}`,
+    trust: parseCertificates(ca, 'the CA'),
+    credentials: { kind: 'anonymous' },
+  });
+  onTestFinished(() => {
+    client.close();
+    server.close();
+  });
+
+  await expect(client.request({ method: 'POST', path: '/', doing: 'ask' })).rejects.toMatchObject({
+    outcome: 'unknown',
+  });
+  expect(requests).toBe(1);
 });

@@ -19,6 +19,8 @@ export interface Binding extends ProxySetting {
   readonly serverName: string | undefined;
   readonly tunnel: ((signal: AbortSignal) => Promise<Duplex>) | undefined;
   readonly connectDeadlineMs: number;
+  /** How long a new connection rests after its handshake. */
+  readonly pauseMs?: number;
   readonly clock: Clock;
   /** Aborted once, when the client is closed. */
   readonly closing: AbortController;
@@ -91,7 +93,7 @@ async function openOnce(binding: Binding, identity: ClientIdentity, trust: reado
   try {
     socket = await (binding.tunnel?.(stop.signal) ?? dial(binding, stop.signal));
     if (socket.errored) throw socket.errored;
-    return await handshake(socket, binding.serverName ?? binding.host, secureContext, stop.signal);
+    return await handshake(socket, binding, secureContext, stop.signal);
   } catch (error) {
     socket?.destroy();
     const state = {
@@ -110,10 +112,11 @@ async function openOnce(binding: Binding, identity: ClientIdentity, trust: reado
 
 async function handshake(
   socket: Duplex,
-  expectedName: string,
+  { host, serverName, pauseMs }: Binding,
   secureContext: SecureContext,
   signal: AbortSignal,
 ): Promise<TLSSocket> {
+  const expectedName = serverName ?? host;
   let wrongName: Error | undefined;
   const tls = connect({
     socket,
@@ -128,7 +131,7 @@ async function handshake(
       return wrongName;
     },
   });
-  await secured(tls, signal);
+  await secured(tls, signal, pauseMs);
   if (tls.authorized) return tls;
   const facts = { unauthorized: tls.authorizationError, wrongName, peer: tls.getPeerX509Certificate(), expectedName };
   throw Object.assign(new Error('the server certificate is not trusted'), facts);

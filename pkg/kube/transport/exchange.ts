@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { type Agent, request as open } from 'node:https';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { retryUnsent, watchUnsent } from '../../net/index.ts';
 import type { KubeRequest } from './client.ts';
 import { type Binding, createAgent } from './connect.ts';
 import { KubeError, type KubeErrorKind } from './errors.ts';
@@ -36,7 +37,7 @@ const FLOWING_BYTES = 32 * 1024;
 
 /**
  * Sends one request and reads its whole reply. Uses the pool `kept`, or a new connection if the request is `fresh`.
- * Never retries. Throws a KubeError.
+ * Never sends it twice. Throws a KubeError.
  */
 export async function exchange(
   binding: Binding,
@@ -83,11 +84,17 @@ export async function exchange(
 /**
  * Sends one request, and resolves once the response headers arrive. Rejects with Node's error or the reason of `stop`.
  */
-export async function send(
+export function send(
   call: Call,
   agent: Agent,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<IncomingMessage> {
+  return retryUnsent((pauseMs) =>
+    sendOnce(call, pauseMs === 0 ? agent : createAgent({ ...call.binding, pauseMs }, { keep: false }), headers),
+  );
+}
+
+async function sendOnce(call: Call, agent: Agent, headers: Readonly<Record<string, string>>): Promise<IncomingMessage> {
   const { binding, request, stop } = call;
   // A plugin may wait for an interactive login, so stop waiting for it when the call is aborted.
   const { token } = await unlessStopped(identityFor(binding.credentials, binding.server), stop.signal);
@@ -121,7 +128,7 @@ export async function send(
     outgoing.once('socket', () => {
       call.phase = 'waiting for the reply';
     });
-    outgoing.on('error', reject);
+    watchUnsent(outgoing).on('error', reject);
     outgoing.once('response', (message) => {
       call.phase = 'reading the reply';
       resolve(message);
