@@ -1,4 +1,5 @@
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import { lacksOnlyApidLog } from '../../rotation/clients/limits.ts';
 import { AFTER_LEAK_ADVICE, ERASED_BY_REBOOTS } from '../../rotation/clients/report.ts';
 import { isStandingLimit } from '../../store/client-evidence.ts';
 import type { Evidence } from '../../store/evidence.ts';
@@ -51,13 +52,15 @@ export function caveatsOf(evidence: Evidence): Caveat[] {
   ];
 }
 
-function clientCaveats({ oldCredentialUse: use, accessChanges }: Evidence, isAfterLeak: boolean): Caveat[] {
+function clientCaveats({ oldCredentialUse: use, accessChanges, startedAt }: Evidence, isAfterLeak: boolean): Caveat[] {
   const unlisted = (use?.total ?? 0) - (use?.clients.length ?? 0);
   const advice = { text: AFTER_LEAK_ADVICE, isStanding: !use?.total && !accessChanges?.added.length };
+  // A result that an earlier release stored may blame the reboots although the audit log has a gap too.
+  const isExcused = !isAfterLeak && lacksOnlyApidLog(use?.limits ?? [], startedAt);
   return [
     ...(use?.limits ?? []).map((limit) => ({
       text: `Use of old credentials: ${limit}`,
-      isStanding: isStandingLimit(limit) || (!isAfterLeak && limit.endsWith(ERASED_BY_REBOOTS)),
+      isStanding: isStandingLimit(limit) || (isExcused && limit.endsWith(ERASED_BY_REBOOTS)),
     })),
     ...(unlisted > 0 ? [gap(`${unlisted} more clients used old credentials and are not listed.`)] : []),
     ...(accessChanges === undefined ? [] : [...accessChanges.unchecked.map(gap), advice]),

@@ -18,6 +18,7 @@ import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { anObservation, anOperation } from '../../../test/builders/rotation.ts';
 import { evidenceOf } from '../../engine/report/evidence.ts';
 import { limitsOf } from '../../rotation/clients/limits.ts';
+import { ERASED_BY_REBOOTS } from '../../rotation/clients/report.ts';
 import { writeEvidence } from '../../store/evidence.ts';
 import { openEmbeddedStore } from '../../store/index.ts';
 import { createReport } from './report.ts';
@@ -145,6 +146,35 @@ describe('the content of an operation report', () => {
       expect(JSON.parse(json).report.notVerified).toContainEqual(expect.stringContaining('logs do not cover'));
     },
   );
+
+  it.each([
+    ['success', -1_000],
+    ['warning', 1_000],
+  ])('with reboots is a %s if the audit log starts %d ms after the rotation', async (tone, afterMs) => {
+    const { operation, ...observation } = anObservation({ stage: 'Finalizing' });
+    const caRotation = { ...operation.status.caRotation, etcdRebootEndedAt: '2026-12-01T00:00:00Z' };
+    const from = Date.parse(operation.metadata.creationTimestamp) + afterMs;
+    const coverage = [
+      { api: 'talos', node: 'cp1', span: { from: now, to: now } },
+      { api: 'kubernetes', node: 'cp1', span: { from, to: now } },
+    ];
+    const found = evidenceOf({
+      ...observation,
+      operation: { ...operation, status: { ...operation.status, caRotation } },
+      clients: { list: [], limits: limitsOf({ coverage }), covered: { from: new Date(now).toISOString() } },
+      refusals: ['talos', 'kubernetes'].map((target) => ({ ...evidence.probes[0], target })),
+    });
+    const [gap, ...limits] = found.oldCredentialUse.limits;
+    const blamed = [`${gap.replace(` ${ERASED_BY_REBOOTS}`, '')} ${ERASED_BY_REBOOTS}`, ...limits];
+
+    expect(gap.endsWith(ERASED_BY_REBOOTS)).toBe(tone === 'success');
+    // An earlier release has stored the blame in either case.
+    for (const stored of [found.oldCredentialUse.limits, blamed]) {
+      const oldCredentialUse = { ...found.oldCredentialUse, limits: stored };
+      await writeEvidence(store, { ...found, operation: 'audit', oldCredentialUse });
+      expect((await reportOn('audit')).html).toContain(`id="result" class="${tone}"`);
+    }
+  });
 
   it('counts a secret that was not rotated as a gap after a leak', async () => {
     await writeEvidence(store, { ...evidence, operation: 'leak', leftToUser: ['Passwords.'] });

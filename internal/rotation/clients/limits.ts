@@ -32,9 +32,18 @@ export function limitsOf(logs: Logs): string[] {
   ];
 }
 
-/** Whether apid's log is among those that these limits describe. Unlike the audit log, it does not survive a reboot. */
-export function concernApidLog(limits: readonly string[]): boolean {
-  return limits.some((limit) => limit.includes(LOG_NAMES.talos));
+/**
+ * Whether, by these limits, apid's log is the only one that may start after `startedAt`. Unlike the audit log, it does
+ * not survive a reboot. The status and a report keep the period of each log only in this text.
+ */
+export function lacksOnlyApidLog(limits: readonly string[], startedAt: string): boolean {
+  const starts = limits.flatMap((limit) => {
+    const [, from] = / covers (\S+Z) to \S+Z\.$/.exec(limit) ?? [];
+    return from !== undefined && limit.startsWith(`The ${LOG_NAMES.kubernetes} `) ? Date.parse(from) : [];
+  });
+  return (
+    limits.some((limit) => limit.includes(LOG_NAMES.talos)) && starts.every((from) => from <= Date.parse(startedAt))
+  );
 }
 
 /** The limits that complete logs would not have. */

@@ -1,6 +1,6 @@
 import { type ClientStatus, MAX_NAMED_CLIENTS } from '../../../api/v1alpha1/clients.ts';
 import type { Observation } from '../observation.ts';
-import { concernApidLog } from './limits.ts';
+import { lacksOnlyApidLog } from './limits.ts';
 
 /** The clients that used an old or unknown credential after a rotation started. */
 export interface OldCredentialUse {
@@ -32,7 +32,7 @@ export function oldCredentialUse({
   const isWhole = covered !== undefined && covered.from <= startedAt;
   const since = covered === undefined ? '' : ` They have no gaps from ${covered.from.slice(0, 19)}Z.`;
   const hasRebooted = Boolean(operation.status.caRotation.etcdRebootEndedAt);
-  const why = covered && hasRebooted && concernApidLog(limits) ? ` ${ERASED_BY_REBOOTS}` : '';
+  const why = covered && hasRebooted && lacksOnlyApidLog(limits, startedAt) ? ` ${ERASED_BY_REBOOTS}` : '';
   return {
     total: used.length,
     clients: used.slice(0, MAX_NAMED_CLIENTS),
