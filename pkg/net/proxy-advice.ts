@@ -13,13 +13,19 @@ export function isProxyFault(error: string = ''): boolean {
   return NOTE.test(error) && AT_PROXY.some((pattern) => pattern.test(error));
 }
 
-/** Adds the proxy that an error names to the advice for it. The proxy comes first if it is at fault. */
+/**
+ * Adds the proxy that an error names to the advice for it. The proxy comes first if it is at fault. This replaces an
+ * earlier sentence about that proxy, which a stored remedy has.
+ */
 export function withProxyAdvice(advice: string, error: string = ''): string {
   const [note = '', proxy] = NOTE.exec(error) ?? [];
   if (proxy === undefined) return advice;
+  const route = `Ichor connects through ${proxy}.`;
+  const fault = proxy.startsWith('the invalid')
+    ? `Correct ${proxy}. `
+    : `Check that the proxy is running, accepts your login and allows the port: Ichor cannot connect through ${proxy}. `;
   // The advice may quote the error.
-  const rest = advice.replace(note, '');
-  if (!isProxyFault(error)) return `${rest}${/^.*\.$/.test(rest) ? ' ' : '\n'}Ichor connects through ${proxy}.`;
-  if (proxy.startsWith('the invalid')) return `Correct ${proxy}. ${rest}`;
-  return `Check that the proxy is running, accepts your login and allows the port: Ichor cannot connect through ${proxy}. ${rest}`;
+  const rest = [note, fault, ` ${route}`, `\n${route}`].reduce((text, said) => text.replaceAll(said, ''), advice);
+  if (isProxyFault(error) || advice.includes(fault)) return `${fault}${rest}`;
+  return `${rest}${/^.*\.$/.test(rest) ? ' ' : '\n'}${route}`;
 }

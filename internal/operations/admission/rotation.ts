@@ -3,6 +3,7 @@ import {
   isRepair,
   operationAbandonable,
   type Reason,
+  remedyText,
   type TalosOperation,
   type Target,
   targetsOfOperation,
@@ -185,7 +186,7 @@ async function waysAround(
 ): Promise<Refusal['first']> {
   const { move, facts, observation } = refused;
   const all = [blocker, ...limits].flatMap((each) => remediesFor(each, observation));
-  const remedies = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()];
+  const remedies = [...new Map(all.map((each) => [remedyText(each), each])).values()];
   const steps = [
     ...(MAY_BE_DRIFT.includes(blocker.reason) ? await forDrift(refused) : []),
     ...(await withForeignNodes(blocker, observation, facts, [

@@ -1,4 +1,11 @@
-import { adviceFor, adviceText, type NextStep, type Remedies, type Remedy } from '../../../api/v1alpha1/index.ts';
+import {
+  adviceFor,
+  adviceText,
+  type NextStep,
+  type Remedies,
+  type Remedy,
+  remedyText,
+} from '../../../api/v1alpha1/index.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { fix, orElse } from '../../rotation/remedies/remedy.ts';
 import { OperationError } from '../error.ts';
@@ -89,7 +96,8 @@ export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): P
   for (const step of steps) {
     // Skip a step whose check throws, so that an unreadable node does not replace the refusal with another error.
     const advice = step.option ?? (await followable(step, facts, [kind]).catch(() => undefined))?.advice;
-    if (advice === undefined || found.some((each) => isSame(each, advice))) continue;
+    if (advice === undefined || found.some((each) => isSame(each, advice) || remedyText(each) === remedyText(advice)))
+      continue;
     const { rotation: _rotation, excludeNodes: _excluded, operation: _operation, ...remedy }: NextStep = advice;
     found.push(remedy);
   }

@@ -42,6 +42,12 @@ describe('a leak response that cannot rotate every secret', () => {
     ]);
   });
 
+  it('gives a cure once, although etcd and KubeSpan both need it', async () => {
+    const { stderr } = await (await aCluster(2, { kubeSpan: true })).ichor('cluster rotate --all --compromised --yes');
+
+    expect(stderr.match(/Add a control plane/g)).toHaveLength(1);
+  });
+
   it('is the only rotation whose refusal speaks of a leak', async () => {
     const { stderr } = await (await aCluster(2)).ichor('cluster rotate --all --yes');
 
