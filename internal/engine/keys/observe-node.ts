@@ -40,6 +40,8 @@ export interface NodeInput {
   readonly cache: NodeCache;
   readonly withTokenKeys: boolean;
   readonly isRollingOut: boolean;
+  /** Whether one of the cluster's own API servers answers at a URL. */
+  readonly isOwnUrl: (url: string) => boolean;
 }
 
 /** Adds the keys to the observation of a control plane. */
@@ -71,7 +73,7 @@ async function readKeys(input: NodeInput, machine: MachineObservation, talos: Ta
   const database = await readingOf(() =>
     session.talos(machine, (client) => readDatabase(client, talos, config, cache)),
   );
-  return { ...config, file, server, database };
+  return { ...config, externalIssuer: config.issuerUrls.find((url) => !input.isOwnUrl(url)), file, server, database };
 }
 
 function hasLoaded(server: ServerKeys | undefined, fileHash: string, config: ConfigKeys | undefined): boolean {

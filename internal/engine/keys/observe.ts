@@ -17,6 +17,7 @@ import { hasOnlyAescbc } from './material.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { withRenewal } from './observe-renewal.ts';
 import { readOldTokens } from './observe-tokens.ts';
+import { leadsToApiServer } from './own-url.ts';
 import { KEY_TOOLS } from './tools.ts';
 
 /** Caches the results of slow reads from each control plane, for one run of the engine. */
@@ -32,9 +33,10 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const record = await readingOf(() => readKeyRecord(store, bundle));
   const withTokenKeys = ((record.known && record.value?.targets) || status.targets).includes('service-account');
   const isRollingOut = stage !== 'Pending' && status.convergedAt === undefined;
+  const isOwnUrl = (url: string): boolean => leadsToApiServer(url, base.observation.machines, memory.machines);
   const withKeys = (machine: MachineObservation): Promise<KeyMachine> =>
     observeNodeKeys(
-      { session, clock, tools, cache: cacheOf(memory, machine.name), withTokenKeys, isRollingOut },
+      { session, clock, tools, cache: cacheOf(memory, machine.name), withTokenKeys, isRollingOut, isOwnUrl },
       machine,
     );
   const all = await Promise.all(base.observation.machines.map(withKeys));

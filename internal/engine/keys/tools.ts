@@ -18,7 +18,7 @@ import {
 } from '../../../pkg/pki/index.ts';
 import { TALOS_KEY_NAME } from '../../rotation/keys/key-name.ts';
 import type { ConfigKeys } from '../../rotation/keys/observation.ts';
-import { externalIssuerOf, serverFlagsOf } from '../../rotation/keys/server-flags.ts';
+import { issuerUrlsOf, serverFlagsOf } from '../../rotation/keys/server-flags.ts';
 
 /** The random and the costly parts of a key rotation. The simulator makes them repeatable and caches them. */
 export interface KeyTools {
@@ -63,7 +63,7 @@ function configKeysOf(text: string, where: string): ConfigKeys {
     layoutDigest: layoutDigest(layout),
     serviceAccount,
     digest: hash('sha256', JSON.stringify([layoutDigest(layout), serviceAccount])),
-    externalIssuer: externalIssuerOf(args.apiServer, { issuerUrl: serviceAccount?.issuerUrl, endpoint }),
+    issuerUrls: issuerUrlsOf(args.apiServer, { issuerUrl: serviceAccount?.issuerUrl, endpoint }),
     flags: serverFlagsOf(args),
   };
 }

@@ -156,7 +156,10 @@ async function readTalos(
  * Whether `host` is a name or an address of this node. Names are not resolved, because this host's DNS may differ from
  * the cluster's.
  */
-function isHostOf({ name, address, otherAddresses = [] }: ListedMachine, host: string | undefined): boolean {
+export function isHostOf(
+  { name, address, otherAddresses = [] }: Pick<ListedMachine, 'name' | 'address' | 'otherAddresses'>,
+  host: string | undefined,
+): boolean {
   if (host === undefined) return false;
   return [name, address, ...otherAddresses].includes(host) || (isIP(host) === 0 && host.startsWith(`${name}.`));
 }

@@ -30,13 +30,15 @@ export interface ConfigKeys {
   readonly serviceAccount: ServiceAccountView | undefined;
   /** A digest that changes when the encryption keys or the service-account keys change. */
   readonly digest: string;
-  /** The token issuer, if it is not the cluster's own endpoint. */
-  readonly externalIssuer: string | undefined;
+  /** The token issuer and the address of its JWKS, unless they are at the cluster's endpoint. */
+  readonly issuerUrls: readonly string[];
   readonly flags: ServerFlags;
 }
 
 /** A control plane's keys in its machine config, in the rendered file, and in the running API server. */
 export interface NodeKeys extends ConfigKeys {
+  /** The first of `issuerUrls` that none of the cluster's own API servers answers. */
+  readonly externalIssuer: string | undefined;
   readonly file: Reading<{ readonly hash: string; readonly layoutDigest: string }>;
   readonly server: Reading<ServerKeys>;
   /** The size of its etcd member. */

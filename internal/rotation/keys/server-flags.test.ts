@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { readExtraArgs } from '../../../pkg/machineconfig/extra-args.ts';
-import { DEFAULT_FLAGS, externalIssuerOf, serverFlagsOf } from './server-flags.ts';
+import { DEFAULT_FLAGS, issuerUrlsOf, serverFlagsOf } from './server-flags.ts';
 
 const single = (args) => `version: v1alpha1\ncluster:\n  apiServer:\n    extraArgs: ${args}\n`;
 const typed = (args) => `${single('{etcd-prefix: /ignored}')}---\nkind: KubeAPIServerConfig\nextraArgs: ${args}\n`;
@@ -43,5 +43,5 @@ it.each([
   ['{service-account-issuer: "https://kubernetes.default.svc"}', 'https://oidc.example.com', undefined],
   ['{service-account-jwks-uri: "https://keys.example.com/jwks"}', endpoint, 'https://keys.example.com/jwks'],
 ])('detects an external service-account issuer (extraArgs %s, issuerURL %s: %s)', (args, issuerUrl, expected) => {
-  expect(externalIssuerOf(readExtraArgs(single(args)).apiServer, { issuerUrl, endpoint })).toBe(expected);
+  expect(issuerUrlsOf(readExtraArgs(single(args)).apiServer, { issuerUrl, endpoint })[0]).toBe(expected);
 });

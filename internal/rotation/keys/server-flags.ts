@@ -50,19 +50,19 @@ export function quotaOf(value: string | undefined): number {
   return bytes < 0 ? Number.POSITIVE_INFINITY : bytes || DEFAULT_QUOTA_BYTES;
 }
 
-/** Where outside verifiers get the token keys, if that is not the cluster's own endpoint. */
-export function externalIssuerOf(
+/** The URLs at which outside verifiers get the token keys, except those at the cluster's endpoint or Service. */
+export function issuerUrlsOf(
   args: Args,
   configured: { readonly issuerUrl: string | undefined; readonly endpoint: string | undefined },
-): string | undefined {
+): string[] {
   const hostOf = (url: string | undefined): string | undefined => URL.parse(url ?? '')?.hostname;
-  const isExternal = (url: string | undefined): boolean =>
+  const isExternal = (url: string | undefined): url is string =>
     url !== undefined &&
     hostOf(url) !== hostOf(configured.endpoint) &&
     !/^kubernetes\.default($|\.)/.test(hostOf(url) ?? url);
   // New tokens name the first issuer.
   const issuer = args.get('service-account-issuer')?.[0] ?? configured.issuerUrl;
-  return [issuer, args.get('service-account-jwks-uri')?.at(-1)].find(isExternal);
+  return [issuer, args.get('service-account-jwks-uri')?.at(-1)].filter(isExternal);
 }
 
 /** The resource in an `--etcd-servers-overrides` entry: `group/resource#servers` gives `resource.group`. */

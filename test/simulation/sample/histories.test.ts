@@ -90,6 +90,19 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --dir new --check'));
   });
 
+  it("does not wait after a leak for a JWKS to be published at a control plane's own address", async () => {
+    const { ichor, world } = await aClusterWith((config) => config);
+    const plane = world.planes()[0];
+    const moved = plane.config.replace(/issuerURL: .*/, `issuerURL: https://${plane.address}:6443`);
+    expect(moved).not.toBe(plane.config);
+    storeConfiguration(world, plane, moved, { staged: false });
+    await world.clock.run(world.clock.sleep(120_000));
+
+    const output = exited(await ichor('cluster rotate --only service-account --compromised --yes --settle 1s'));
+
+    expect(output).not.toMatch(/external issuer|publish the JWKS/i);
+  });
+
   it('has a status that names a CA which only a node trusts, and that passes its check', async () => {
     const { certificate } = mint.ca('talos', 1);
     const accepted = `$&    acceptedCAs:\n        - crt: ${btoa(certificate.pem)}\n`;
