@@ -77,6 +77,7 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
   'another moved pod takes the room that Ichor predicted for a pod': {
     'Ichor predicted no room': rewritten('the plan:', 'the plan: Other nodes may have no room for pods of apps/birch.'),
     'no other pod took the room': without(/ alder-/),
+    'the pod had no room before the other moved': without(/takes the last room/),
     'the pod had room': without(/no other node can run/),
   },
   'slow starts stall two drains that have evicted a replica without room': {

@@ -102,12 +102,10 @@ export const ROOM_PINS: Readonly<Record<string, Pin>> = {
     rules: [LONG_OUTAGE],
     when: explainedBy((outage) => {
       const [[app], drain] = [outage.apps, drainOf(outage)];
-      const tookRoom = ({ name, memory }: AppSpec): boolean =>
-        name !== app.name &&
-        memory > 0 &&
+      const tookRoom = ({ name }: AppSpec): boolean =>
         timesOf(drain, ` ${name}-\\S+ on \\S+ stops: eviction`)[0] <= outage.beganAt &&
-        told(drain, ` ${name}-\\S+ on \\S+ is ready`);
-      const wasToFit = app.memory > 0 && !isPlannedWithoutRoom(outage.before, app);
+        told(drain, ` ${name}-\\S+ takes the last room for ${app.name}-`);
+      const wasToFit = !isPlannedWithoutRoom(outage.before, app);
       return wasToFit && outage.scenario.apps.some(tookRoom) ? restOfDrain(outage) : 0;
     }),
   },

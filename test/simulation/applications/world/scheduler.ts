@@ -1,6 +1,6 @@
 import { deletePod } from './kubelet.ts';
 import { desiredHealthy, type Pod, readyCount, type Site } from './model.ts';
-import { allocatable, podsOf, priorityOf, requestsOf, ruleAgainst } from './room.ts';
+import { allocatable, nodesThatFit, podsOf, priorityOf, requestsOf, ruleAgainst } from './room.ts';
 
 const NO_MEMORY = 'Insufficient memory';
 
@@ -20,13 +20,22 @@ export function schedule(site: Site, pod: Pod): void {
   const names = site.world.machines().flatMap(({ name, node }) => (node ? name : []));
   const byObjection = Map.groupBy(names, (name) => objection(site, pod, name));
   if (byObjection.has(undefined)) {
+    const movable = podsOf(site).filter((other) => other.app !== pod.app && canMove(site, other));
     pod.node = choose(pod, byObjection.get(undefined));
+    for (const other of movable)
+      if (!canMove(site, other)) site.tell(`${pod.name} takes the last room for ${other.name}`);
     if (spec.placement === 'local') disks.set(pod.slot, pod.node);
     return;
   }
   const counts = [...byObjection].map(([why, { length }]) => `${length} ${why}`).sort();
   pod.whyPending = `0/${names.length} nodes are available: ${counts.join(', ')}.`;
   preempt(site, pod, byObjection.get(NO_MEMORY) ?? []);
+}
+
+/** Whether a pod that is pending or on a cordoned node has room on a node that takes pods. */
+function canMove(site: Site, pod: Pod): boolean {
+  const isOpen = (name: string): boolean => site.world.find(name)?.node?.unschedulable === false;
+  return requestsOf([pod]) > 0 && !(pod.node && isOpen(pod.node)) && nodesThatFit(site, pod).some(isOpen);
 }
 
 function objection(site: Site, pod: Pod, name: string): string | undefined {
