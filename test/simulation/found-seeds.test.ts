@@ -15,6 +15,22 @@ import { failuresOf } from './verdict.ts';
  */
 const FOUND: readonly (readonly [string, string, Scenario])[] = [
   [
+    'a leak response has restarted every pod since the root CA bundle, and so skips the wait for it',
+    'done',
+    {
+      seed: 7035,
+      controlPlanes: 1,
+      workers: 0,
+      targets: ['kubernetes'],
+      spec: {
+        type: 'Rotation',
+        rotation: { targets: ['kubernetes'], compromised: true },
+        caRotation: { targets: ['kubernetes'] },
+        restartWorkloads: 'Rolling',
+      },
+    },
+  ],
+  [
     'the only control plane is reverted after the last verification, and then cannot be read',
     'done',
     {

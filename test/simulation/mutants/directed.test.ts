@@ -6,7 +6,7 @@ import { journey } from '../journeys/found.ts';
 import type { Journey } from '../journeys/journey.ts';
 import type { Patch } from '../patched.ts';
 import { rotation } from '../rotation-scenarios.ts';
-import { brisk } from '../scenarios.ts';
+import { brisk, plain } from '../scenarios.ts';
 import { replay } from './hunt.ts';
 import { edit } from './mutant.ts';
 
@@ -47,6 +47,14 @@ const DIRECTED: readonly Directed[] = [
       ambush: { after: 'apply', skip: 0, kills: true, happenings: [{ at: 0, what: 'delete' }] },
     }),
     fails: /^O3 .* accepts a talos secret that the store lacks/,
+  },
+  {
+    name: 'the new Kubernetes CA issues without the wait for pods that are older than the root CA bundle',
+    edits: [
+      edit('internal/rotation/ca/targets/kubernetes.ts', 'workloadsRestarted, rootCaProjected]', 'workloadsRestarted]'),
+    ],
+    run: plain('1+0', ['kubernetes']),
+    fails: /^S1 running pods trust/,
   },
   {
     name: 'apid is not restarted',

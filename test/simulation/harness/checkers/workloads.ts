@@ -65,10 +65,13 @@ const SYNC_MARGIN_MS = 5_000;
 
 /**
  * Checks invariant S1: after the root CA bundle is published, kubelets get time to deliver it to pods before any API
- * server serves a certificate from the new CA.
+ * server serves a certificate from the new CA. A pod that started with the bundle needs no delivery.
  */
 export function podsTrustServers(): Checker {
   let publishedAt: number | undefined;
+  const bundled = new Set<string>();
+  /** The pods that ran before their namespace got the bundle. */
+  const older = new Set<string>();
   return {
     property: 'S1 running pods trust the API servers',
     check(moment) {
@@ -76,9 +79,13 @@ export function podsTrustServers(): Checker {
       // With Skip, the user has asked Ichor not to wait for pods.
       if (latest.spec.rootCaBundle === 'Skip') return undefined;
       const now = world.clock.monotonic();
-      if (printsIn(world.kubernetes.rootCas.get('kube-system') ?? '').length > 1) publishedAt ??= now;
+      const { rootCas, workloads } = world.kubernetes;
+      for (const [namespace, pem] of rootCas) if (printsIn(pem).length > 1) bundled.add(namespace);
+      if (bundled.has('kube-system')) publishedAt ??= now;
+      for (const { uid, namespace } of workloads.pods) if (!bundled.has(namespace)) older.add(uid);
       const syncMs = Math.min(KUBELET_SYNC_MS, scenario.settings?.aggregatorSettleMs ?? KUBELET_SYNC_MS);
       if (publishedAt === undefined || now - publishedAt >= syncMs - SYNC_MARGIN_MS) return undefined;
+      if (!awaitedPods(moment).some(({ uid }) => older.has(uid))) return undefined;
       const early = world.planes().find((plane) => servingIssuer(plane) === pairOf(moment, 'kubernetes').new);
       return (
         early && `${early.name} serves the new CA ${Math.round((now - publishedAt) / 1_000)} s after it was published`
