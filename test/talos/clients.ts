@@ -15,7 +15,7 @@ export function runTalosctl(
 ): Promise<RunResult> {
   const { node = addressOf({ cluster: record.name, index: record.index }, 1), ...rest } = options;
   const talosconfig = join(record.directory, 'talosconfig');
-  return run(toolPath('talosctl'), ['--talosconfig', talosconfig, '--nodes', node, ...args], {
+  return run(record.talosctl, ['--talosconfig', talosconfig, '--nodes', node, ...args], {
     timeoutMs: 60_000,
     ...rest,
   });

@@ -242,6 +242,7 @@ async function makeNetwork(
       options.endpoint?.(index) ?? `${(options.virtualIp ? virtualIpOf : gatewayOf)(network)}:${PORTS.kubernetes}`,
     hidesState: options.hidesState ?? false,
     virtualIp: options.virtualIp ?? false,
+    talosctl: parts.talosctl,
     rootfs: parts.rootfs,
     images: [...parts.images, ...(options.images ?? [])],
     ...(vm && { vm }),

@@ -17,9 +17,10 @@ const WORKLOADS = PARTS.map(({ name }) => name)
   .filter((name) => name.startsWith('workload-'))
   .map((name) => name.slice('workload-'.length));
 
-/** The Kubernetes version, and the read-only root file system and images that all test clusters share. */
+/** The Kubernetes version, the talosctl, and the read-only root file system and images that all test clusters share. */
 export interface PreparedParts {
   readonly kubernetes: string;
+  readonly talosctl: string;
   readonly rootfs: string;
   readonly images: readonly string[];
 }
@@ -31,6 +32,7 @@ export async function prepareParts(say: Say = sayOnStderr, talos: TalosVersion =
   const release = await ensureRelease(talos, say);
   return {
     kubernetes: release.kubernetes,
+    talosctl: release.program('talosctl'),
     rootfs: await ensureRootfs(debian, release),
     images: [await ensureSystemImages(debian, release), await ensureWorkloadImages(WORKLOADS)],
   };

@@ -18,6 +18,8 @@ export interface ClusterRecord {
   readonly contract: Contract;
   /** The version of Kubernetes, such as 1.37.2. */
   readonly kubernetes: string;
+  /** The path of a talosctl that reads the keys of this cluster's Talos. */
+  readonly talosctl: string;
   /** The directory with the cluster's files. */
   readonly directory: string;
   /** IP:PORT of the Kubernetes endpoint. */

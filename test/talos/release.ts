@@ -5,8 +5,8 @@ import { PACKAGED_KUBERNETES, PACKAGED_VERSION, usesKubernetesSource } from '../
 import { pinnedVersion } from '../tools/pins.ts';
 import { ensureTools, toolPath } from '../tools/tools.ts';
 
-/** The Talos versions that the test cluster runs. The last is 1.14 with the edits of `talos-etcd-restart.ts`. */
-export type TalosVersion = '1.13' | '1.14' | '1.14-etcd-restart';
+/** The Talos versions that the test cluster runs. The last two are variants of 1.14 that report 1.15. */
+export type TalosVersion = '1.13' | '1.14' | '1.14-etcd-restart' | '1.14-ml-dsa';
 
 /** One Talos version, with an etcd and a Kubernetes that it supports. */
 export interface Release {
@@ -20,32 +20,29 @@ export interface Release {
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
-/**
- * The programs that differ for Talos 1.13. Talos 1.13 passes a flag that etcd 3.7 rejects, and supports Kubernetes up
- * to 1.36.
- */
-const PARTS_1_13: Readonly<Record<string, string>> = { machined: 'machined-1.13', etcd: 'etcd-3.6' };
+/** The programs that differ from the default ones. */
+const PARTS_OF: Readonly<Record<TalosVersion, Readonly<Record<string, string>>>> = {
+  // Talos 1.13 passes a flag that etcd 3.7 rejects.
+  '1.13': { machined: 'machined-1.13', etcd: 'etcd-3.6' },
+  '1.14': {},
+  '1.14-etcd-restart': { machined: 'machined-etcd-restart' },
+  '1.14-ml-dsa': { machined: 'machined-ml-dsa', talosctl: 'talosctl-ml-dsa' },
+};
 
 /** Builds or fetches the programs that differ from the default ones. */
 export async function ensureRelease(talos: TalosVersion, say: Say): Promise<Release> {
+  await ensureTools(Object.values(PARTS_OF[talos]), say);
+  const program = (name: string) => toolPath(PARTS_OF[talos][name] ?? name);
   if (talos !== '1.13') {
-    const machined = talos === '1.14' ? 'machined' : 'machined-etcd-restart';
-    if (talos !== '1.14') await ensureTools([machined], say);
     const newest = pinnedVersion(ROOT, 'test/tools/kubernetes', 'k8s.io/kubernetes').slice(1);
-    const kubernetes = usesKubernetesSource() ? newest : PACKAGED_VERSION;
-    return {
-      talos,
-      pins: 'test/tools/talos',
-      kubernetes,
-      program: (name) => toolPath(name === 'machined' ? machined : name),
-    };
+    return { talos, pins: 'test/tools/talos', kubernetes: usesKubernetesSource() ? newest : PACKAGED_VERSION, program };
   }
-  await ensureTools(Object.values(PARTS_1_13), say);
+  // Talos 1.13 supports Kubernetes up to 1.36.
   const packaged = await ensureArtefact(cacheDirectory(), PACKAGED_KUBERNETES);
   return {
     talos,
     pins: 'test/tools/talos-1.13',
     kubernetes: PACKAGED_VERSION,
-    program: (name) => (name.startsWith('kube') ? join(packaged, 'bin', name) : toolPath(PARTS_1_13[name] ?? name)),
+    program: (name) => (name.startsWith('kube') ? join(packaged, 'bin', name) : program(name)),
   };
 }

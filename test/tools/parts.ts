@@ -1,3 +1,7 @@
+import { ETCD_RESTART } from './talos-etcd-restart.ts';
+import { ML_DSA } from './talos-ml-dsa.ts';
+import type { TalosVariant } from './talos-source.ts';
+
 /** A Go program that tests use, and how it is built. */
 export interface Part {
   /** The program's name. */
@@ -14,8 +18,8 @@ export interface Part {
   readonly tags?: string;
   /** Whether the program is built from the edited copy of the Talos source (`talos-source.ts`). */
   readonly fromTalosSource?: boolean;
-  /** Whether that copy also has the edits of `talos-etcd-restart.ts`. */
-  readonly restartsEtcd?: boolean;
+  /** Further changes to that copy. */
+  readonly variant?: TalosVariant;
   /** Whether the program comes from conda-forge's Kubernetes package. `ICHOR_KUBERNETES=source` overrides this. */
   readonly packaged?: boolean;
   /** Runs on Linux only, as a part of the cluster in `test/talos`. */
@@ -119,7 +123,9 @@ const NIGHTLY_PARTS: readonly Part[] = [
   },
   withTalos('talos-init', `${TALOS}/internal/app/init`, { linuxOnly: true }),
   { ...MACHINED, name: 'machined-1.13', module: 'test/tools/talos-1.13' },
-  { ...MACHINED, name: 'machined-etcd-restart', restartsEtcd: true },
+  { ...MACHINED, name: 'machined-etcd-restart', variant: ETCD_RESTART },
+  { ...MACHINED, name: 'machined-ml-dsa', variant: ML_DSA },
+  withTalos('talosctl-ml-dsa', `${TALOS}/cmd/talosctl`, { variant: ML_DSA }),
   { name: 'etcd-3.6', module: 'test/tools/etcd-3.6', package: 'go.etcd.io/etcd/server/v3' },
 ];
 

@@ -4,8 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { buildSettings } from '../support/user-settings.ts';
 import type { Part } from './parts.ts';
-import { ETCD_RESTART_EDITS, ETCD_RESTART_FILES } from './talos-etcd-restart.ts';
-import { editsFor, GO_ENV } from './talos-source.ts';
+import { editsFor, GO_ENV, type TalosVariant } from './talos-source.ts';
 
 /** The linker flags of a program, with its pinned version filled in. */
 export function ldflagsOf(root: string, part: Part): string {
@@ -33,16 +32,16 @@ export function pinnedVersion(root: string, folder: string, module: string): str
 /** The cache key of a built program. It changes with the Go version, the platform, any pinned version and any flag. */
 export function partKey(root: string, part: Part, goVersion: string): string {
   const source = part.fromTalosSource
-    ? talosSourceKey(root, part.module, part.restartsEtcd)
+    ? talosSourceKey(root, part.module, part.variant)
     : hashTree(join(root, part.module));
   return hash(goVersion, process.platform, process.arch, source, part.package, ldflagsOf(root, part), part.tags ?? '');
 }
 
 /** The cache key of the edited Talos source. */
-export function talosSourceKey(root: string, module: string, restartsEtcd = false): string {
+export function talosSourceKey(root: string, module: string, variant?: TalosVariant): string {
   const pins = join(root, module);
-  const variant = restartsEtcd ? [hashTree(ETCD_RESTART_FILES), JSON.stringify(ETCD_RESTART_EDITS)] : [];
-  return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)), ...variant);
+  const changes = variant ? [...variant.folders.map(hashTree), JSON.stringify(variant.edits)] : [];
+  return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)), ...changes);
 }
 
 /** Caches the Go version of each folder. It does not change during a run, and querying it is the slowest step. */

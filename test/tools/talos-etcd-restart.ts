@@ -1,13 +1,8 @@
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { output } from '../support/run.ts';
-import { applyEdit, copyModule, copyTalosSource, type Edit, GO_ENV } from './talos-source.ts';
+import { type Edit, replaceWithCopy, type TalosVariant } from './talos-source.ts';
 
-// A variant of Talos 1.14.1 that handles a change of the etcd CAs as the source for 1.15 does. It restarts the etcd
-// service and kube-apiserver, and names the CAs in the same three resources.
-
-/** The Go files that the variant adds. */
-export const ETCD_RESTART_FILES = join(import.meta.dirname, 'talos-etcd-restart');
+const FILES = join(import.meta.dirname, 'talos-etcd-restart');
 
 const MACHINERY = 'github.com/siderolabs/talos/pkg/machinery';
 const MACHINED = 'talos/internal/app/machined';
@@ -17,7 +12,7 @@ function after(file: string, old: string, added: string, why: string): Edit {
   return { file, old, new: `${old}\n${added}`, why };
 }
 
-export const ETCD_RESTART_EDITS: readonly Edit[] = [
+const EDITS: readonly Edit[] = [
   after(
     'machinery/resources/etcd/pki_status.go',
     'type PKIStatusSpec struct {',
@@ -76,12 +71,18 @@ pod, err := k8stemplates.APIServerPod(configResource, secretsVersion+"-"+files.T
   },
 ];
 
-/** Like `copyTalosSource`, for this variant. Talos's resources are in a second module, which is copied too. */
-export async function copyEtcdRestartSource(folder: string, out: string): Promise<void> {
-  await copyTalosSource(folder, out);
-  await copyModule(out, MACHINERY, join(out, 'machinery'));
-  await output('go', ['mod', 'edit', `-replace=${MACHINERY}=./machinery`], { cwd: out, env: GO_ENV });
-  await copyFile(join(ETCD_RESTART_FILES, 'started.go'), join(out, 'machinery/resources/etcd/started.go'));
-  await copyFile(join(ETCD_RESTART_FILES, 'restart.go'), join(out, CONTROLLERS, 'etcd/restart.go'));
-  for (const edit of ETCD_RESTART_EDITS) await applyEdit(out, edit);
-}
+/**
+ * A variant of Talos 1.14.1 that handles a change of the etcd CAs as the source for 1.15 does. It restarts the etcd
+ * service and kube-apiserver, and names the CAs in the same three resources.
+ */
+export const ETCD_RESTART: TalosVariant = {
+  name: 'etcd-restart',
+  folders: [FILES],
+  edits: EDITS,
+  async change(source) {
+    // Talos's resources are in a second module.
+    await replaceWithCopy(source, MACHINERY, 'machinery');
+    await copyFile(join(FILES, 'started.go'), join(source, 'machinery/resources/etcd/started.go'));
+    await copyFile(join(FILES, 'restart.go'), join(source, CONTROLLERS, 'etcd/restart.go'));
+  },
+};

@@ -10,6 +10,19 @@ export interface Edit {
   readonly why: string;
 }
 
+/** Further changes to Talos, for a build of its own. */
+export interface TalosVariant {
+  readonly name: string;
+  /** The Go version to build with, instead of the installed one. Go fetches it as a module. */
+  readonly toolchain?: string;
+  /** The folders of the Go files that `change` adds. */
+  readonly folders: readonly string[];
+  /** Applied after `change`, with paths relative to the folder in which Talos is built. */
+  readonly edits: readonly Edit[];
+  /** Copies the other modules that the variant edits, and adds its files. */
+  change(source: string): Promise<void>;
+}
+
 const MACHINED = 'internal/app/machined/pkg';
 
 /**
@@ -46,15 +59,23 @@ export function editsFor(pins: string): readonly Edit[] {
 export const GO_ENV = { CGO_ENABLED: '0', GOWORK: 'off', GOFLAGS: '-buildvcs=false -mod=readonly' };
 
 /** Copies `folder`, whose go.mod pins Talos, to `out`, and puts an edited copy of that Talos source in `out/talos`. */
-export async function copyTalosSource(folder: string, out: string): Promise<void> {
+export async function copyTalosSource(folder: string, out: string, variant?: TalosVariant): Promise<void> {
   await cp(folder, out, { recursive: true });
   await cp(join(folder, '../talos/ethtool'), join(out, 'ethtool'), { recursive: true });
   await copyModule(`${folder}-source`, 'github.com/siderolabs/talos', join(out, 'talos'));
   for (const edit of editsFor(folder)) await applyEdit(join(out, 'talos'), edit);
+  await variant?.change(out);
+  for (const edit of variant?.edits ?? []) await applyEdit(out, edit);
+}
+
+/** Makes the build in `source` use a writable copy of a module, in the subfolder `name`. */
+export async function replaceWithCopy(source: string, module: string, name: string): Promise<void> {
+  await copyModule(source, module, join(source, name));
+  await output('go', ['mod', 'edit', `-replace=${module}=./${name}`], { cwd: source, env: GO_ENV });
 }
 
 /** Makes a writable copy of a module that the folder `pins` requires. The go command verifies it against go.sum. */
-export async function copyModule(pins: string, module: string, out: string): Promise<void> {
+async function copyModule(pins: string, module: string, out: string): Promise<void> {
   await output('go', ['mod', 'download', module], { cwd: pins, env: GO_ENV });
   const source = (await output('go', ['list', '-m', '-f', '{{.Dir}}', module], { cwd: pins, env: GO_ENV })).trim();
   await cp(source, out, { recursive: true });

@@ -8,8 +8,7 @@ import { run, tail } from '../support/run.ts';
 import { PACKAGED_KUBERNETES, usesKubernetesSource } from './packaged-kubernetes.ts';
 import { type Part, partNamed } from './parts.ts';
 import { goVersionIn, ldflagsOf, partKey, talosSourceKey } from './pins.ts';
-import { copyEtcdRestartSource } from './talos-etcd-restart.ts';
-import { copyTalosSource, GO_ENV } from './talos-source.ts';
+import { copyTalosSource, GO_ENV, type TalosVariant } from './talos-source.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
@@ -85,12 +84,12 @@ function fromSource(part: Part): Supply | { reason: string } {
   if (goVersion === undefined) {
     return { reason: `install Go to build it (see ${part.module}/go.mod), or name its directory in ICHOR_TOOLS` };
   }
-  const artefact = { name: `tools/${part.name}`, key: partKey(ROOT, part, goVersion) };
+  const artefact = { name: `tools/${part.name}`, key: partKey(ROOT, part, part.variant?.toolchain ?? goVersion) };
   return {
     path: join(artefactPath(cacheDirectory(), artefact), part.name),
     async obtain(say) {
       const folder = part.fromTalosSource
-        ? await ensureTalosSource(part.module, say, part.restartsEtcd)
+        ? await ensureTalosSource(part.module, say, part.variant)
         : join(ROOT, part.module);
       await ensure({ ...artefact, make: (out) => goBuild(part, folder, out) }, say);
     },
@@ -104,10 +103,10 @@ function ensure(artefact: Artefact, say: Say): Promise<string> {
 }
 
 /** Prepares the folder in which Talos is built. It holds the pinned go.mod, and the edited source in `talos`. */
-export function ensureTalosSource(module: string, say: Say = sayOnStderr, restartsEtcd = false): Promise<string> {
-  const name = `source/${basename(module)}${restartsEtcd ? '-etcd-restart' : ''}`;
-  const make = (out: string) => (restartsEtcd ? copyEtcdRestartSource : copyTalosSource)(join(ROOT, module), out);
-  return ensure({ name, key: talosSourceKey(ROOT, module, restartsEtcd), make }, say);
+export function ensureTalosSource(module: string, say: Say = sayOnStderr, variant?: TalosVariant): Promise<string> {
+  const name = `source/${basename(module)}${variant ? `-${variant.name}` : ''}`;
+  const make = (out: string) => copyTalosSource(join(ROOT, module), out, variant);
+  return ensure({ name, key: talosSourceKey(ROOT, module, variant), make }, say);
 }
 
 /**
@@ -122,7 +121,7 @@ async function goBuild(part: Part, folder: string, out: string): Promise<void> {
   const flags = ['-trimpath', '-ldflags', ldflagsOf(ROOT, part), '-tags', part.tags ?? ''];
   const result = await run('go', ['build', ...QUICK_BUILD.flags, ...flags, '-o', join(out, part.name), part.package], {
     cwd: folder,
-    env: { ...GO_ENV, ...QUICK_BUILD.env },
+    env: { ...GO_ENV, ...QUICK_BUILD.env, ...(part.variant?.toolchain && { GOTOOLCHAIN: part.variant.toolchain }) },
     timeoutMs: 3_600_000,
   });
   if (result.code !== 0) throw new Error(`go build ${part.package} in ${part.module}: ${tail(result.stderr)}`);
