@@ -1,8 +1,11 @@
+import 'reflect-metadata';
+import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { request } from 'node:https';
 import { join } from 'node:path';
+import * as x509 from '@peculiar/x509';
 import { folderOf } from '../support/folder.ts';
 import { output } from '../support/run.ts';
 
@@ -23,6 +26,8 @@ export function pemOf(base64: string): string {
 
 /** A client certificate for one day, signed by a CA of secrets.yaml. */
 export async function clientCertificate(ca: { crt: string; key: string }, subject: string): Promise<Pair> {
+  const caKey = createPrivateKey(pemOf(ca.key));
+  if (caKey.asymmetricKeyType?.startsWith('ml-dsa')) return mlDsaClientCertificate(pemOf(ca.crt), caKey, subject);
   await using folder = await folderOf({ 'ca.crt': pemOf(ca.crt), 'ca.key': pemOf(ca.key) });
   const args = [
     ...['req', '-x509', '-config', '/dev/null', '-CA', 'ca.crt', '-CAkey', 'ca.key', '-days', '1', '-subj', subject],
@@ -32,6 +37,22 @@ export async function clientCertificate(ca: { crt: string; key: string }, subjec
   await output('openssl', args, { cwd: folder.path });
   const read = (name: string) => readFile(join(folder.path, name), 'utf8');
   return { cert: await read('cert'), key: await read('key') };
+}
+
+/** The system's openssl may be too old for ML-DSA. */
+async function mlDsaClientCertificate(caPem: string, caKey: KeyObject, subject: string): Promise<Pair> {
+  const signingAlgorithm = { name: `${caKey.asymmetricKeyType}`.toUpperCase() };
+  const keys = await webcrypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, ['sign', 'verify']);
+  const certificate = await x509.X509CertificateGenerator.create({
+    subject: subject.slice(1).replaceAll('/', ', '),
+    issuer: new x509.X509Certificate(caPem).subjectName,
+    publicKey: keys.publicKey,
+    signingKey: caKey.toCryptoKey(signingAlgorithm, false, ['sign']),
+    signingAlgorithm,
+    extensions: [new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth])],
+  });
+  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
+  return { cert: certificate.toString('pem'), key };
 }
 
 /** One HTTP/2 connection, which is never reopened. */
