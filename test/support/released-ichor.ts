@@ -21,6 +21,7 @@ export const RELEASES = [
   'e8d73b15',
   '0415cc5f',
   '9b27621d',
+  'e077bdcd',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

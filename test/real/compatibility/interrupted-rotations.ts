@@ -55,13 +55,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   e8d73b15: ['all'],
   '0415cc5f': ['all'],
   '9b27621d': ['all'],
+  e077bdcd: ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '9b27621d all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', 'e077bdcd all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

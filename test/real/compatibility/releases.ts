@@ -10,6 +10,7 @@ import { sameInterface } from './same-interface.ts';
 import { sharedDirectory } from './shared-directory.ts';
 import { spareCopy } from './spare-copy.ts';
 import { stalledDrain } from './stalled-drain.ts';
+import { storedBackups } from './stored-backups.ts';
 import { storedDocuments } from './stored-documents.ts';
 import { storedFields, storedLeak, storedOutcomes } from './stored-fields.ts';
 import { storedProxy } from './stored-proxy.ts';
@@ -47,6 +48,7 @@ function comparisons(commit: Release, { tree, released }: ReturnType<typeof rele
   if (isSince('e8d73b15')) spareCopy(released);
   if (isSince('0415cc5f')) ownersFiles(released);
   if (isSince('9b27621d')) storedProxy(released);
+  if (isSince('e077bdcd')) storedBackups(released);
   finishedDirectory(released);
   sameInterface(tree);
 }
