@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { beforeAll, describe, it } from 'vitest';
 import { type BundleDocument, openBundle, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
+import { keyLabel } from '../../pkg/pki/index.ts';
 import { aFolder } from '../../test/builders/cli.ts';
 import { writeConfiguration } from '../simulator/index.ts';
 import { addressesOf } from './addresses.ts';
-import { newBundle } from './blueprint.ts';
+import { newBlueprint, newBundle } from './blueprint.ts';
 import { readRehearsal } from './rehearsal.ts';
 
 const NOW = Date.UTC(2026, 10, 5, 12);
@@ -160,6 +161,27 @@ describe('building a rehearsal lab from the files of a real cluster', () => {
     },
   );
 
+  it("keeps the type and label of each CA's key when replaceKeys is set", async () => {
+    using folder = aFolder();
+    const keys = {
+      talos: { algorithm: 'ml-dsa-44', keyLabel: 'ML-DSA PRIVATE KEY' },
+      kubernetes: { algorithm: 'ecdsa-p384', keyLabel: 'EC PRIVATE KEY' },
+      etcd: { algorithm: 'ecdsa-p521', keyLabel: 'PRIVATE KEY' },
+      'kubernetes-aggregator': { algorithm: 'rsa-2048', keyLabel: 'RSA PRIVATE KEY' },
+    } as const;
+    const from = join(folder.path, 'secrets.yaml');
+    writeFileSync(from, await (await newBundle(NOW, (target) => keys[target])).write());
+
+    const rehearsal = await readRehearsal({ from, replaceKeys: true, credentials: {} });
+    const { bundle } = (await rehearsal.blueprint(wanted(1, 1, '1.15.0'))).bundle;
+
+    const cas = [bundle.talos, bundle.kubernetes, bundle.etcd, bundle.aggregator];
+    assert.deepEqual(
+      cas.map(({ certificate, key }) => ({ algorithm: certificate.algorithm, keyLabel: keyLabel(key) })),
+      Object.values(keys),
+    );
+  });
+
   it('fails with replaceKeys if a config comment contains a private key of the real cluster', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'cp.yaml': 'alpha' }, 'typed');
@@ -198,4 +220,16 @@ describe('building a rehearsal lab from the files of a real cluster', () => {
         '/nowhere/at/all cannot be read; expected a directory with secrets.yaml and machine configurations, or a secrets.yaml',
     });
   });
+});
+
+it.each([
+  ['1.14.1', ['ed25519', 'ecdsa-p256', 'ecdsa-p256', 'ecdsa-p256']],
+  ['1.15.0', ['ecdsa-p384', 'ecdsa-p384', 'ecdsa-p384', 'ecdsa-p384']],
+])('a new lab of Talos %s has the CAs %j', async (version, algorithms) => {
+  const { talos, kubernetes, etcd, aggregator } = (await newBlueprint(wanted(1, 0, version))).bundle.bundle;
+
+  assert.deepEqual(
+    [talos, kubernetes, etcd, aggregator].map(({ certificate }) => certificate.algorithm),
+    algorithms,
+  );
 });

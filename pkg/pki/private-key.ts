@@ -146,7 +146,7 @@ function decodeBlock(label: string, bytes: Uint8Array, where?: string): KeyObjec
   if (mlDsa !== undefined) {
     const problem = isGeneric
       ? mlDsaFormProblem(bytes, mlDsa)
-      : `the ${label} block holds a key of another algorithm: ${mlDsa}`;
+      : `the ${label} block holds a key of another algorithm: ${mlDsa}. Its label must end in PRIVATE KEY, and name no other algorithm and no encryption`;
     if (problem !== undefined) throw new PkiError('invalid-key', problem, { where });
     requireMlDsa(mlDsa, where);
   }

@@ -46,6 +46,7 @@ describe('a plain bundle beside an encrypted one', () => {
     ['vault.yml', vault],
     ['keys.bin', age],
     ['locked', gitCrypt],
+    ['as-large-as-with-ml-dsa-87', Buffer.concat([gitCrypt], 22_000)],
   ])("names %s, which may be another cluster's, without a command that overwrites it", async (name, content) => {
     await using folder = await repository({ 'prod/secrets.yaml': plain, [`prod/${name}`]: content });
 

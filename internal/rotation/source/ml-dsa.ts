@@ -20,11 +20,12 @@ export function mlDsaProblems(observation: Observation, { cas }: SourceReading):
   return [{ target: ca.target, field: ca.field, problem: `has an ${ca.new.algorithm} key, ${why}` }];
 }
 
-function versionProblem({ machines, machinesIncomplete }: Observation): string | undefined {
+function versionProblem({ machines, machinesIncomplete, unlisted }: Observation): string | undefined {
   const needs = `which needs Talos 1.${TALOS_FEATURES.mlDsa.since} or later on every node`;
   const old = machines.filter(isKnown).find(({ talos }) => !talosHas(talos.value.version, 'mlDsa'));
   if (old !== undefined) return `${needs}, and ${old.name} runs ${old.talos.value.version}`;
-  const unread = machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
+  const withoutNode = unlisted?.known ? unlisted.value.filter(({ answers }) => answers) : [];
+  const unread = [...machines.filter((machine) => !isKnown(machine)), ...withoutNode].map(({ name }) => name);
   if (unread.length > 0) return `${needs}, and ${someNames(unread)} could not be read`;
   return machinesIncomplete === undefined ? undefined : `${needs}, and some may be missing: ${machinesIncomplete}`;
 }

@@ -4,8 +4,8 @@ import { decodeLossy, type EncryptedFile, encryptedProblem, recogniseEncrypted }
 import type { StoreFileSystem } from '../files/file-system.ts';
 import { isOwnFile } from '../files/layout.ts';
 
-/** A bundle has 4 to 10 KB, depending on its service-account key, and a talosconfig or a kubeconfig about 2 KB. */
-const BUNDLE_BYTES = { least: 3_500, most: 16_384 } as const;
+/** A bundle has 4 to 10 KB, or up to 32 KB with RSA or ML-DSA CAs. A talosconfig or a kubeconfig has about 2 KB. */
+const BUNDLE_BYTES = { least: 3_500, most: 32_768 } as const;
 const SEARCHED = { files: 500, bytes: 65_536 } as const;
 
 /** The default name of an export, which is a backup and not the source of the bundle. */

@@ -189,6 +189,16 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
     );
   });
 
+  it('finds an unencrypted key under a long PEM label', async () => {
+    const label = btoa('-----BEGIN POST-QUANTUM ML-DSA-65 SEED PRIVATE KEY-----\n');
+    const text = `${plain}spare_unencrypted: ${label}\n`;
+    const document = await openBundle(await encrypted({ age }, text), { path, env: first.env });
+
+    await expect(document.seal(Buffer.from('new keys'), 'rotation.yaml')).rejects.toThrow(
+      'leave a private key unencrypted',
+    );
+  });
+
   it('explains why decryption fails: the age key is wrong, sops is not installed, or the file was modified', async () => {
     const bytes = await encrypted({ age });
     const modified = Buffer.from(bytes.toString().replace(/ {2}id: .*\n/, ''));
