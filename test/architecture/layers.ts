@@ -127,7 +127,7 @@ export function layerViolations(sources: readonly Source[]): string[] {
     const isTest = source.path.endsWith('.test.ts');
     const allowed = [
       ...(LAYERS[layer] ?? []),
-      ...(isTest ? [...TEST_ONLY, 'pkg', 'pino', 'yaml', 'node-forge', '@peculiar/x509'] : []),
+      ...(isTest ? [...TEST_ONLY, 'pkg', 'pino', 'yaml', 'node-forge', '@peculiar/x509', 'jose'] : []),
     ];
     const loaded = importsOf(withoutTypeImports(source));
     for (const imported of importsOf(source)) {

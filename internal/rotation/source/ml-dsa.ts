@@ -5,15 +5,16 @@ import { isKnown } from '../context.ts';
 import { someNames } from '../names.ts';
 import type { Observation } from '../observation.ts';
 import type { SourceCa, SourceProblem, SourceReading } from './model.ts';
+import { isTalosCa } from './targets.ts';
 
 /** Whether this is the Talos CA, and the source gives it its first ML-DSA key. */
 export function introducesMlDsa(ca: SourceCa): boolean {
-  return ca.target === 'talos' && isMlDsa(ca.new.algorithm) && !isMlDsa(ca.old.algorithm);
+  return isTalosCa(ca) && isMlDsa(ca.new.algorithm) && !isMlDsa(ca.old.algorithm);
 }
 
 /** Why the Talos CA cannot take the source's ML-DSA key now. */
 export function mlDsaProblems(observation: Observation, { cas }: SourceReading): SourceProblem[] {
-  const ca = cas.find(({ target }) => target === 'talos');
+  const ca = cas.find(isTalosCa);
   if (ca === undefined || !isMlDsa(ca.new.algorithm)) return [];
   const why = (introducesMlDsa(ca) ? versionProblem(observation) : undefined) ?? companyProblem(observation, ca);
   if (why === undefined) return [];

@@ -72,6 +72,11 @@ export function podsTrustServers(): Checker {
   const bundled = new Set<string>();
   /** The pods that ran before their namespace got the bundle. */
   const older = new Set<string>();
+  function noteOlderPods({ world }: Moment): void {
+    const { rootCas, workloads } = world.kubernetes;
+    for (const [namespace, pem] of rootCas) if (printsIn(pem).length > 1) bundled.add(namespace);
+    for (const { uid, namespace } of workloads.pods) if (!bundled.has(namespace)) older.add(uid);
+  }
   return {
     property: 'S1 running pods trust the API servers',
     check(moment) {
@@ -79,10 +84,8 @@ export function podsTrustServers(): Checker {
       // With Skip, the user has asked Ichor not to wait for pods.
       if (latest.spec.rootCaBundle === 'Skip') return undefined;
       const now = world.clock.monotonic();
-      const { rootCas, workloads } = world.kubernetes;
-      for (const [namespace, pem] of rootCas) if (printsIn(pem).length > 1) bundled.add(namespace);
+      noteOlderPods(moment);
       if (bundled.has('kube-system')) publishedAt ??= now;
-      for (const { uid, namespace } of workloads.pods) if (!bundled.has(namespace)) older.add(uid);
       const syncMs = Math.min(KUBELET_SYNC_MS, scenario.settings?.aggregatorSettleMs ?? KUBELET_SYNC_MS);
       if (publishedAt === undefined || now - publishedAt >= syncMs - SYNC_MARGIN_MS) return undefined;
       if (!awaitedPods(moment).some(({ uid }) => older.has(uid))) return undefined;
