@@ -3,6 +3,7 @@ import { createServer as createTlsServer, type SecureContextOptions, type TLSSoc
 import {
   type Certificate,
   type CertificateAndKey,
+  everyKeyType,
   toPkcs8,
   type VerifyReason,
   verifyChain,
@@ -114,6 +115,7 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
   let secret: Buffer | undefined;
   const server = createTlsServer({
     ...contextOf(material),
+    ...everyKeyType(),
     requestCert: asks,
     rejectUnauthorized: false,
     ALPNProtocols: [...alpn],

@@ -1,9 +1,12 @@
+import { createECDH, generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { ODD_CAS, ORDINARY_CAS } from '../../test/builders/odd-cas.ts';
 import { aRawCa, rsaKey } from '../../test/builders/raw-ca.ts';
 import { CLIENT_PAIRS, chainsPresented, replaceCa, replaceServiceAccountKey } from '../../test/support/foreign-keys.ts';
-import { certificatesInUse, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
+import { childrenOf, readDer, writeDer } from './der.ts';
+import { certificatesInUse, checkChainOrder, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
 import { writePemBlock } from './pem.ts';
+import { parseServiceAccountKey } from './service-account-key.ts';
 
 describe('what a cluster already runs with', () => {
   const slow = /RSA$|2056/;
@@ -18,6 +21,28 @@ describe('what a cluster already runs with', () => {
     const key = rsaKey(1024).export({ type: 'pkcs1', format: 'pem' }).toString();
 
     await expect(replaceServiceAccountKey(key)).resolves.toBeUndefined();
+  });
+
+  it('has the public key that Go computes: a service-account key that stores a compressed point', () => {
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+    const usual = privateKey.export({ type: 'sec1', format: 'der' });
+    const [version, scalar, curve] = childrenOf(readDer(usual)[0]);
+    const ecdh = createECDH('prime256v1');
+    ecdh.setPrivateKey(scalar.content);
+    const point = writeDer(0xa1, writeDer(0x03, Uint8Array.of(0), ecdh.getPublicKey(null, 'compressed')));
+    const compressed = writeDer(0x30, version.whole, scalar.whole, curve.whole, point);
+
+    const [odd, plain] = [compressed, usual].map((der) => parseServiceAccountKey(writePemBlock('EC PRIVATE KEY', der)));
+
+    expect([odd.publicKey, odd.fingerprint]).toEqual([plain.publicKey, plain.fingerprint]);
+  });
+
+  it("has a client's own certificate first in its chain", () => {
+    const [own, issuer] = [aRawCa(), aRawCa()];
+    const check = (text: string) => () => checkChainOrder(certificatesInUse(text), clientKeyInUse(own.key), 'crt');
+
+    expect(check(own.crt + issuer.crt)).not.toThrow();
+    expect(check(issuer.crt + own.crt)).toThrow(/crt.*the first certificate does not match the key/);
   });
 
   it.each(['a chain', 'one file for both'])('is presented whole by a client: %s', async (name) => {

@@ -3,7 +3,7 @@ import { PkiError } from './errors.ts';
 import { withDerivedPoint } from './go-key.ts';
 import { KEY_TYPES, type KeyForm } from './key-types.ts';
 import { scanPem, writePemBlock } from './pem.ts';
-import { formOf, keyFits, keyObjectOf, parsePrivateKey, writePrivateKey } from './private-key.ts';
+import { formOf, keyFingerprint, keyFits, keyObjectOf, parsePrivateKey, writePrivateKey } from './private-key.ts';
 import type { PrivateKeyPem, Secret } from './secret.ts';
 
 // Reads what a cluster or its clients may already run with. These readers skip what Go skips, and give the rest to the
@@ -76,9 +76,10 @@ export function keyInUse(pem: string | Secret, where?: string, certificate?: Cer
   const der = first && firstValue(first.bytes);
   const isPadded = first !== undefined && der !== undefined && der.length < first.bytes.length;
   const key = parsePrivateKey(isPadded ? writePemBlock(first.label, der) : (first?.text ?? text), where);
-  if (certificate === undefined || keyFits(certificate, key) || keyObjectOf(key).asymmetricKeyType !== 'ec') return key;
+  if ((certificate && keyFits(certificate, key)) || keyObjectOf(key).asymmetricKeyType !== 'ec') return key;
   const derived = writePrivateKey(withDerivedPoint(keyObjectOf(key)));
-  return keyFits(certificate, derived) ? derived : key;
+  if (certificate !== undefined) return keyFits(certificate, derived) ? derived : key;
+  return keyFingerprint(derived) === keyFingerprint(key) ? key : derived;
 }
 
 /**
@@ -97,6 +98,18 @@ export function clientKeyInUse(pem: string | Secret, where?: string): PrivateKey
     if (block === undefined || label === undefined || block.label === 'ENCRYPTED PRIVATE KEY') throw error;
     return keyInUse(writePemBlock(label, block.bytes), where);
   }
+}
+
+/**
+ * Checks that a client's chain starts with the certificate of its key, as Go's `tls.X509KeyPair` does.
+ *
+ * @throws {PkiError} `invalid-key` if it does not.
+ */
+export function checkChainOrder(chain: readonly Certificate[], key: PrivateKeyPem, where: string): void {
+  const [first, second] = chain;
+  if (first === undefined || second === undefined || keyFits(first, key)) return;
+  const message = "the first certificate does not match the key: put the client's own certificate before its issuers";
+  throw new PkiError('invalid-key', message, { where });
 }
 
 function labelOfForm(bytes: Uint8Array): string | undefined {

@@ -27,7 +27,7 @@ export { PkiError, type PkiErrorDetails, type PkiErrorKind } from './errors.ts';
 export { certificateFault } from './go-certificate.ts';
 export { keyFault } from './go-key.ts';
 export { type CaSource, type ImportCaOptions, importCa } from './import.ts';
-export { certificatesInUse, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
+export { certificatesInUse, checkChainOrder, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
 export {
   bootstrapTokenId,
   type ClusterIdentity,
@@ -89,7 +89,7 @@ export {
   type ServiceAccountKey,
 } from './service-account-key.ts';
 export type { NameParts } from './sign.ts';
-export { trusting } from './tls-options.ts';
+export { everyKeyType, trusting } from './tls-options.ts';
 export { claimsOf, isTokenOf, jwkFingerprint, signToken, type Token } from './token.ts';
 export { type VerifyOptions, type VerifyReason, type VerifyResult, verifyChain } from './verify.ts';
 export { type KeyUsageName, readX509, type X509Fields } from './x509-fields.ts';

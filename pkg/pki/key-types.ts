@@ -41,6 +41,8 @@ export interface KeyType {
    * x509/keypair.go).
    */
   readonly signatures: Readonly<Record<string, string>>;
+  /** OpenSSL's names of the TLS signature schemes that Go uses with such a key. */
+  readonly tls: readonly string[];
   /** How it signs a JWS (RFC 7518, 8037 and, for ML-DSA, IANA's JOSE registry). */
   readonly jws: { readonly alg: string; readonly hash: Digest | null };
   /** What replaces a service-account key of this type. Null if kube-apiserver cannot sign tokens with one. */
@@ -58,6 +60,7 @@ export const KEY_TYPES: Readonly<Record<KeyAlgorithm, KeyType>> = {
     leaf: 'ed25519',
     x509: { name: 'Ed25519', hash: null },
     signatures: { '1.3.101.112': 'Ed25519' },
+    tls: ['ed25519'],
     jws: { alg: 'EdDSA', hash: null },
     serviceAccount: null,
     isTalosOnly: true,
@@ -127,6 +130,7 @@ function ecdsa(
       '1.2.840.10045.4.3.3': 'ECDSA with SHA-384',
       '1.2.840.10045.4.3.4': 'ECDSA with SHA-512',
     },
+    tls: [`ecdsa_secp${bits}r1_sha${hash.slice(4)}`],
     jws: { alg, hash },
     serviceAccount: `ecdsa-p${bits}`,
     isTalosOnly: false,
@@ -145,6 +149,7 @@ function rsa(modulusLength: number): KeyType {
       '1.2.840.113549.1.1.12': 'RSA with SHA-384',
       '1.2.840.113549.1.1.13': 'RSA with SHA-512',
     },
+    tls: ['pss_rsae', 'pkcs1'].flatMap((padding) => [256, 384, 512].map((bits) => `rsa_${padding}_sha${bits}`)),
     jws: { alg: 'PS256', hash: 'SHA-256' },
     serviceAccount: 'rsa-4096',
     isTalosOnly: false,
@@ -161,6 +166,7 @@ function mlDsa(parameters: 44 | 65 | 87, oid: string): KeyType {
     leaf: `ml-dsa-${parameters}`,
     x509: { name, hash: null },
     signatures: { [oid]: name },
+    tls: [`mldsa${parameters}`],
     jws: { alg: name, hash: null },
     serviceAccount: null,
     isTalosOnly: true,

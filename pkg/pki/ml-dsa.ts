@@ -44,8 +44,8 @@ export function mlDsaFormProblem(pkcs8: Uint8Array, algorithm: KeyAlgorithm): st
   if (key?.tag === SEED[0] && key.content.length === SEED[1]) return undefined;
   const found = `Talos reads an ML-DSA key only as PKCS #8 with the seed alone, and this ${algorithm} key`;
   return seedOf(key) === undefined
-    ? `${found} has no seed in that form. If the original has one, convert that: openssl pkey ${SEED_ONLY} -in KEY. Otherwise make a new CA, with a key from: openssl genpkey -algorithm ${algorithm} ${SEED_ONLY}`
-    : `${found} also holds its expanded form. Convert it, under the label PRIVATE KEY: openssl pkey ${SEED_ONLY} -in KEY`;
+    ? `${found} has no seed in that form. If the original has one, convert that with OpenSSL 3.5 or later: openssl pkey ${SEED_ONLY} -in KEY. Otherwise make a new CA, with a key from: openssl genpkey -algorithm ${algorithm} ${SEED_ONLY}`
+    : `${found} also holds its expanded form. Convert it with OpenSSL 3.5 or later, after changing any other PEM label to PRIVATE KEY: openssl pkey ${SEED_ONLY} -in KEY`;
 }
 
 /** Drops the expanded key, which some versions of Node.js and OpenSSL write beside the seed. */
@@ -59,8 +59,7 @@ export function withSeedOnly(pkcs8: Uint8Array): Uint8Array {
 
 /** @throws {PkiError} `unsupported` if this Node.js has no ML-DSA. */
 export function requireMlDsa(algorithm: KeyAlgorithm, where?: string): void {
-  hasMlDsa ||= canGenerate();
-  if (hasMlDsa) return;
+  if (hasMlDsa()) return;
   const { node, openssl } = process.versions;
   throw new PkiError(
     'unsupported',
@@ -69,7 +68,13 @@ export function requireMlDsa(algorithm: KeyAlgorithm, where?: string): void {
   );
 }
 
-let hasMlDsa = false;
+let hasGenerated = false;
+
+/** Whether this Node.js has ML-DSA. */
+export function hasMlDsa(): boolean {
+  hasGenerated ||= canGenerate();
+  return hasGenerated;
+}
 
 function canGenerate(): boolean {
   try {

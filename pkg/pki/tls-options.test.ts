@@ -1,9 +1,15 @@
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { duplexPair } from 'node:stream';
+import { connect, createServer } from 'node:tls';
 import { expect, it } from 'vitest';
 import { ODD_CAS } from '../../test/builders/odd-cas.ts';
 import { aRawCa, extension, hex, oid, sequence } from '../../test/builders/raw-ca.ts';
+import { createCa } from './ca.ts';
 import { parseCertificate } from './certificate.ts';
-import { trusting } from './tls-options.ts';
+import { KEY_ALGORITHMS } from './key-types.ts';
+import { toPkcs8 } from './private-key.ts';
+import { everyKeyType, trusting } from './tls-options.ts';
 import { readX509 } from './x509-fields.ts';
 
 it.each([
@@ -32,4 +38,18 @@ it('the copy of a CA that only Go accepts keeps its key and its limits', () => {
     ...readX509(ca.der),
     extensions: readX509(ca.der).extensions.slice(0, -1),
   });
+});
+
+it.each(KEY_ALGORITHMS)('both sides of a connection can present an %s key', async (algorithm) => {
+  const { certificate, key } = await createCa('talos', { now: Date.now(), algorithm });
+  const options = { cert: certificate.pem, key: toPkcs8(key).expose(), rejectUnauthorized: false, ...everyKeyType() };
+  const [near, far] = duplexPair();
+  const server = createServer({ ...options, requestCert: true });
+  server.emit('connection', far);
+  const client = connect({ ...options, socket: near });
+
+  const [[accepted]] = await Promise.all([once(server, 'secureConnection'), once(client, 'secureConnect')]);
+
+  for (const side of [accepted, client]) expect(side.getPeerCertificate().raw).toEqual(Buffer.from(certificate.der));
+  client.destroy();
 });

@@ -2,7 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { DEFAULT_CIPHERS, type SecureContextOptions } from 'node:tls';
 import type { Certificate } from './certificate.ts';
 import { childrenOf, readDer, writeDer } from './der.ts';
+import { KEY_TYPES } from './key-types.ts';
 import { fieldsOf, mayIssue } from './lint.ts';
+import { hasMlDsa } from './ml-dsa.ts';
 import { writePemBlock } from './pem.ts';
 import { EXTENDED_KEY_USAGES, EXTENSIONS, type ExtensionField, NAME_CONSTRAINTS } from './x509-fields.ts';
 
@@ -23,6 +25,15 @@ export function trusting(
     allowPartialTrustChain: true,
     ...(isWeak && { ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=1` }),
   };
+}
+
+/**
+ * The option that lets Node's TLS use every key type of the Talos API. Its default leaves out ML-DSA-44, and it would
+ * silently withhold a client certificate with such a key.
+ */
+export function everyKeyType(): Pick<SecureContextOptions, 'sigalgs'> {
+  const schemes = new Set(Object.values(KEY_TYPES).flatMap(({ tls }) => tls));
+  return hasMlDsa() ? { sigalgs: [...schemes].join(':') } : {};
 }
 
 /** The DER of `[0] version 3`, and of the extension `basicConstraints: CA:TRUE`. */

@@ -4,6 +4,7 @@ import {
   type CertificateAndKey,
   certificatesInUse,
   chainOf,
+  checkChainOrder,
   clientKeyInUse,
   PkiError,
   writeCertificates,
@@ -95,6 +96,7 @@ function readContext(raw: unknown, where: string, name: string): TalosContext {
       key: clientKeyInUse(decodePem(key), label('key')),
       ...(intermediates.length > 0 && { intermediates }),
     };
+    if (credentials) checkChainOrder(chainOf(credentials), credentials.key, label('crt'));
     return { ...addresses, trust, credentials, rest };
   } catch (unreadable) {
     if (!(unreadable instanceof PkiError)) throw unreadable;

@@ -7,7 +7,7 @@ import {
 } from 'node:http2';
 import { connect as connectTls } from 'node:tls';
 import { type Destination, dial, ProxyError } from '../../../pkg/net/index.ts';
-import { type Certificate, type CertificateAndKey, toPkcs8, trusting } from '../../../pkg/pki/index.ts';
+import { type Certificate, type CertificateAndKey, everyKeyType, toPkcs8, trusting } from '../../../pkg/pki/index.ts';
 import { type Call, CODE, createUnframer, frame, GrpcError } from './grpc.ts';
 import { createQueue } from './queue.ts';
 
@@ -118,6 +118,7 @@ async function open(destination: Destination, { trust, credentials }: ProxyIdent
     socket: raw,
     host: address,
     ...trusting(trust),
+    ...everyKeyType(),
     cert: credentials.certificate.pem,
     key: toPkcs8(credentials.key).expose(),
     ALPNProtocols: ['h2'],

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type Clock, createSystemClock } from '../../clock/index.ts';
-import { type Certificate, certificatesInUse, clientKeyInUse, Secret } from '../../pki/index.ts';
+import { type Certificate, certificatesInUse, checkChainOrder, clientKeyInUse, Secret } from '../../pki/index.ts';
 import { isMapping, listAt, mapYamlError, parseYaml } from '../../yaml/index.ts';
 import type { Credentials, KubeClientOptions } from './client.ts';
 import type { ExecConfig, LoginHost, LoginPlugin } from './login-process.ts';
@@ -212,12 +212,9 @@ function readCredentials(
     `${where}, client-certificate-data`,
   );
   if (certificate === undefined) throw new KubeconfigError(where, `client-certificate-data of "${userName}" is empty`);
-  return {
-    kind: 'certificate',
-    certificate,
-    intermediates,
-    key: clientKeyInUse(Secret.of('private-key', decode(keyData)), `${where}, client-key-data`),
-  };
+  const key = clientKeyInUse(Secret.of('private-key', decode(keyData)), `${where}, client-key-data`);
+  checkChainOrder([certificate, ...intermediates], key, `${where}, client-certificate-data`);
+  return { kind: 'certificate', certificate, intermediates, key };
 }
 
 async function readNamedFile(path: string, where: string, directory: string | undefined): Promise<string> {

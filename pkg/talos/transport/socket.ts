@@ -12,6 +12,7 @@ import {
   type CertificateAndKey,
   certificateFromDer,
   chainOf,
+  everyKeyType,
   toPkcs8,
   trusting,
   writeCertificates,
@@ -60,6 +61,7 @@ function createContext(trust: readonly Certificate[], credentials: CertificateAn
   const chain = credentials ? chainOf(credentials) : [];
   return createSecureContext({
     ...trusting(trust, chain),
+    ...everyKeyType(),
     minVersion: 'TLSv1.2',
     ...(credentials && { cert: writeCertificates(chain), key: toPkcs8(credentials.key).expose() }),
   });
