@@ -132,11 +132,12 @@ async function saveFile(
 }
 
 /** A pipe or a redirection gets only the message, which the user may take for the keys. */
-function warnIfPiped({ environment, output }: Invocation, path: string, encrypted: boolean): void {
+function warnIfPiped({ environment, options, output }: Invocation, path: string, encrypted: boolean): void {
   if (environment.stdout.isTerminal || output.format !== 'text') return;
+  const format = PIPED.find((each) => each === options.format) ?? 'talosctl';
   printLine(
     environment.stderr,
-    `warning: the keys went to ${path}${encrypted ? '' : ' (NOT encrypted)'}, not to standard output. To name the file, use --to FILE. To pipe the keys, use --to - --format talosctl.`,
+    `warning: the keys went to ${path}${encrypted ? '' : ' (NOT encrypted)'}, not to standard output. To name the file, use --to FILE. To pipe the keys, use --to - --format ${format}.`,
   );
 }
 

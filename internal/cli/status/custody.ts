@@ -50,12 +50,19 @@ export async function custodyOf(
   };
 }
 
-/** Keeps the etcd backups on this host out of git, and warns of those that it tracks already. */
+/** Keeps the etcd backups on this host out of git, and warns of those that it tracks or can still stage. */
 async function backupWarnings({ store, directory }: OpenedTarget): Promise<string[]> {
   // The list may be damaged, or closed to a user who may only read the status.
   const listed = (await readBackups(store).catch(() => [])).map(({ path }) => path);
-  return (await guardBackups(directory, listed)).map(
-    (path) =>
-      `Warning: git tracks ${path}, an etcd backup that the bundle of its time opens. If that bundle leaks, so does every Secret in a pushed copy. To untrack it, run: git -C ${shellQuote(dirname(path))} rm --cached -- ${shellQuote(basename(path))}`,
-  );
+  const { tracked, unignored } = await guardBackups(directory, listed);
+  return [
+    ...tracked.map(
+      (path) =>
+        `Warning: git tracks ${path}, an etcd backup that the bundle of its time opens. If that bundle leaks, so does every Secret in a pushed copy. To untrack it, run: git -C ${shellQuote(dirname(path))} rm --cached -- ${shellQuote(basename(path))}`,
+    ),
+    ...unignored.map(
+      (path) =>
+        `Warning: git does not ignore the etcd backup ${path}, and Ichor could not change that. Add it to the end of .gitignore, or move it out of the work tree.`,
+    ),
+  ];
 }

@@ -1,13 +1,17 @@
 import { existsSync, globSync } from 'node:fs';
 import { basename, dirname, join, matchesGlob } from 'node:path';
-import { trackedBelow } from '../../../pkg/files/index.ts';
+import { trackedBelow, visibleToGit } from '../../../pkg/files/index.ts';
 import { BACKUP_PATTERNS, keepOutOfGit } from './git-guard.ts';
 
 /**
  * Adds the ignore rules that earlier releases left out, for the etcd backups in the subfolders of `directory` and for
- * the `listed` ones, which may be anywhere. Returns the paths of those that git tracks, and untracks none.
+ * the `listed` ones, which may be anywhere. Returns the paths of those that git tracks, and untracks none. `unignored`
+ * has the others that git could still stage, as in a read-only folder.
  */
-export async function guardBackups(directory: string, listed: readonly string[]): Promise<string[]> {
+export async function guardBackups(
+  directory: string,
+  listed: readonly string[],
+): Promise<{ readonly tracked: readonly string[]; readonly unignored: readonly string[] }> {
   const patterns = BACKUP_PATTERNS.map((pattern) => `{.,*}/${pattern}`);
   const nearby = globSync(patterns, { cwd: directory });
   // With a controller, other users can write the list, so a path counts only if a backup is there.
@@ -19,5 +23,8 @@ export async function guardBackups(directory: string, listed: readonly string[])
   const tracked = new Set<string>();
   for (const folder of new Set([directory, ...folders]))
     for (const name of await trackedBelow(folder, BACKUP_PATTERNS).catch(() => [])) tracked.add(join(folder, name));
-  return [...tracked];
+  const unignored = new Set<string>();
+  for (const path of paths.filter((each) => !tracked.has(each)))
+    if ((await visibleToGit(dirname(path), [basename(path)]).catch(() => [])).length > 0) unignored.add(path);
+  return { tracked: [...tracked], unignored: [...unignored] };
 }

@@ -136,6 +136,16 @@ describeReal('what git may stage in a cluster directory', { programs: ['git'] },
       expect(await snapshots('--others', '--exclude-standard')).toEqual([]);
     });
 
+    it('warns of a backup that stays visible to git', async () => {
+      const rules = owner.at('beside/.gitignore');
+      const before = readFileSync(rules, 'utf8');
+      writeFileSync(rules, `${before}!*.age\n`);
+
+      const status = await owner.ichor('cluster status').finally(() => writeFileSync(rules, before));
+
+      expect(status.match(/(?<=git does not ignore the etcd backup ).*?beside/g)).toHaveLength(1);
+    });
+
     it('keeps a tracked backup, of which the status warns', async () => {
       forgetRules();
       await owner.git('add', '-A');
