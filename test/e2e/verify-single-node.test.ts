@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { EXIT_CODES } from '../../internal/cli/exit-codes.ts';
 import { describeReal } from '../support/real.ts';
 import { talosCluster } from '../talos/cluster.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
@@ -10,7 +11,7 @@ import { operatorDirectory } from './cluster-directory.ts';
 import { terminalIn } from './terminal.ts';
 
 describeReal('ichor cluster verify on a single node', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('passes every step while each processor is busy', { timeout: 2_600_000 }, async () => {
+  it('passes every step that one node allows, while each processor is busy', { timeout: 2_600_000 }, async () => {
     await using stack = new AsyncDisposableStack();
     const cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 0, name: 'verify10' }));
     const directory = stack.use(await operatorDirectory(cluster));
@@ -20,9 +21,14 @@ describeReal('ichor cluster verify on a single node', { tools: RIG_TOOLS, root: 
       stack.defer(() => void load.kill());
     }
 
-    await terminalIn(directory.path, stack).run(`cluster verify --yes --reports ${reports}`);
+    await terminalIn(directory.path, stack).run(
+      `cluster verify --yes --reports ${reports}`,
+      EXIT_CODES.incomplete.code,
+    );
 
     const { steps } = JSON.parse(await readFile(join(reports, 'report.json'), 'utf8'));
-    expect(steps.find(({ id }) => id === 'interrupted')).toMatchObject({ outcome: 'passed' });
+    expect(steps.filter(({ outcome }) => outcome !== 'passed')).toMatchObject([
+      { id: 'machine-off', outcome: 'not-done' },
+    ]);
   });
 });
