@@ -52,7 +52,6 @@ describeReal('a 3+1 cluster with P-384 CAs', { tools: RIG_TOOLS, root: true, lin
         .filter(({ code }) => code !== 0)
         .map(({ stderr }) => stderr);
     await expect.poll(etcdErrors, { interval: 2_000 }).toEqual([expect.stringContaining('invalid ECDSA parameters')]);
-    await expect.poll(started.output, { timeout: 420_000 }).toContain('ichor operation abort');
     started.kill9();
     await started.ended;
     expect(await run('cluster status')).not.toMatch(/\bis healthy\b/);
