@@ -1,4 +1,11 @@
-import { type BundleScan, type Certificate, parseCertificates, scanCertificates } from './certificate.ts';
+import {
+  type BundleScan,
+  type Certificate,
+  type Fingerprint,
+  parseCertificates,
+  scanCertificates,
+  sha256,
+} from './certificate.ts';
 import { PkiError } from './errors.ts';
 import { withDerivedPoint } from './go-key.ts';
 import { KEY_TYPES, type KeyForm } from './key-types.ts';
@@ -76,11 +83,27 @@ export function keyInUse(pem: string | Secret, where?: string, certificate?: Cer
   const der = first && firstValue(first.bytes);
   const isPadded = first !== undefined && der !== undefined && der.length < first.bytes.length;
   const key = parsePrivateKey(isPadded ? writePemBlock(first.label, der) : (first?.text ?? text), where);
-  if ((certificate && keyFits(certificate, key)) || keyObjectOf(key).asymmetricKeyType !== 'ec') return key;
-  const derived = writePrivateKey(withDerivedPoint(keyObjectOf(key)));
-  if (certificate !== undefined) return keyFits(certificate, derived) ? derived : key;
-  return keyFingerprint(derived) === keyFingerprint(key) ? key : derived;
+  if (certificate === undefined) return asGoSeesIt(key);
+  if (keyFits(certificate, key)) return key;
+  const derived = asGoSeesIt(key);
+  return keyFits(certificate, derived) ? derived : key;
 }
+
+/** The same key, unless it stores another form of its public key than the one that Go computes. */
+function asGoSeesIt(key: PrivateKeyPem): PrivateKeyPem {
+  const digest = sha256(Buffer.from(key.expose()));
+  if (ordinaryKeys.has(digest)) return key;
+  const object = keyObjectOf(key);
+  const derived = object.asymmetricKeyType === 'ec' ? writePrivateKey(withDerivedPoint(object)) : key;
+  if (keyFingerprint(derived) !== keyFingerprint(key)) return derived;
+  if (ordinaryKeys.size >= MAX_ORDINARY_KEYS) ordinaryKeys.clear();
+  ordinaryKeys.add(digest);
+  return key;
+}
+
+/** The digests of keys that needed no change. The check is slow, and a rotation rereads its talosconfig often. */
+const ordinaryKeys = new Set<Fingerprint>();
+const MAX_ORDINARY_KEYS = 1_000;
 
 /**
  * Reads the key of a client as Go's `tls.X509KeyPair` does: from the first block whose label ends in `PRIVATE KEY`, in
