@@ -19,6 +19,12 @@ it('replaces an output block that has the same words but is wider than the termi
   expect(withOutputs(page(plan), { plan: onTerminal(plan) })).toBe(page(onTerminal(plan)));
 });
 
+it('keeps an output block that fits the terminal if a longer time makes the new output wider', () => {
+  const row = (age) => `rotate-all${' '.repeat(66)}${age}`;
+
+  expect(withOutputs(page(row('3m5s')), { plan: row('2m11s') })).toBe(page(row('3m5s')));
+});
+
 it('wraps an excerpt as a terminal of 80 columns does, and keeps a wider command on one line', () => {
   const command = `  ichor cluster status --dir /${'a'.repeat(60)}`;
 

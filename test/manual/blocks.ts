@@ -20,7 +20,7 @@ export function withOutputs(page: string, outputs: Outputs): string {
   return page.replaceAll(BLOCK, (block, start: string, name: string, current: string, end: string) => {
     const output = outputs[name];
     if (output === undefined) return block;
-    if (masked(output) === masked(current) && isWrapped(output) === isWrapped(current)) return block;
+    if (masked(output) === masked(current) && (isWrapped(current) || !isWrapped(output))) return block;
     return `${start}${output}\n${end}`;
   });
 }
