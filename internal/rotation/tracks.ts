@@ -7,6 +7,7 @@ import { joinTrack } from './join/track.ts';
 import { type KeyContext, keysOf } from './keys/context.ts';
 import { keyTrack } from './keys/track.ts';
 import { setAside, withoutSetAside } from './membership/participation.ts';
+import { underNodeNames } from './membership/renamed.ts';
 import type { Observation } from './observation.ts';
 import { repairTrack } from './repair/track.ts';
 import type { Track } from './track.ts';
@@ -28,7 +29,7 @@ export function contextOf(observation: Observation, settings: Settings = DEFAULT
     setAside: setAside(observation),
     settings,
     stage: status.stage === 'Rewriting' ? 'Issuing' : status.stage,
-    status: status.keyRotation ? { ...status.caRotation, applied, inFlight, stageStartedAt } : status.caRotation,
+    status: { ...status.caRotation, applied: underNodeNames(applied, observation), inFlight, stageStartedAt },
     tracks: tracksOf(spec).map((name) => TRACKS[name]),
     targets,
     material: (targets.length > 0 && observation.store.material) || {},

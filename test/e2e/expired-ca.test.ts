@@ -66,6 +66,12 @@ describeReal('a cluster with an expired CA', { tools: RIG_TOOLS, root: true, lin
     await directory.handBack();
   }
 
+  /** The IDs of the running kube-apiserver containers. */
+  async function apiServers(): Promise<string[]> {
+    const { stdout } = await cluster.talosctl(['containers', '--kubernetes']);
+    return stdout.match(/(?<=:kube-apiserver:)\w+(?=.*CONTAINER_RUNNING)/g) ?? [];
+  }
+
   async function expectRecovered(): Promise<void> {
     await expectHealthy(cluster);
     expect(await readSecrets(cluster)).toEqual(secrets);
@@ -74,9 +80,13 @@ describeReal('a cluster with an expired CA', { tools: RIG_TOOLS, root: true, lin
 
   it('becomes healthy again once the expired Kubernetes CA is replaced', { timeout: 1_200_000 }, async () => {
     expect((await cluster.kubectl(['get', 'nodes'])).stderr).toContain('expired');
+    const [old] = await apiServers();
+    expect(old).toBeDefined();
 
     await followAdvice('kubernetes');
 
+    // The old API server reloads its certificates and looks healthy until the kubelet replaces it.
+    expect(await apiServers()).not.toContain(old);
     await expectRecovered();
   });
 

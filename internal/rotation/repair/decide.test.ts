@@ -128,9 +128,15 @@ describe('a repair', () => {
     });
   });
 
-  it('waits for a new API server on a node that used a retired Kubernetes CA, although the old one is ready', () => {
+  it.each([
+    ['under its name', ['cp1']],
+    ['under its address, while Kubernetes listed no nodes', ['10.5.0.1']],
+    ['under both', ['cp1', '10.5.0.1']],
+  ])('waits for a new API server, although the old one is ready, on a node that got its CA %s', (_how, names) => {
     const { mark } = decide({ cp1: { targets: ['kubernetes'], runs: 'Dropping', instance: 'old' } });
-    const status = { applied: mark.applied.map((each) => ({ ...each, configDigest: 'before' })) };
+    const last = { ...mark.applied[0], machine: names.at(-1), configDigest: 'before' };
+    const earlier = names.slice(0, -1).map((name) => wasTold(name, 'Accepting', { bootID: 'cp1' }));
+    const status = { applied: [...earlier, last] };
     const kubelet = { running: true, healthy: true, startedAt: Date.parse(ago(0)) };
 
     expect(decide({ cp1: { instance: 'old', talos: { kubelet } } }, { status })).toMatchObject({
@@ -140,6 +146,15 @@ describe('a repair', () => {
     expect(decide({ cp1: { instance: 'new', talos: { kubelet } } }, { status })).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Finalizing' },
     });
+  });
+
+  it('keeps the name of an apply while the nodes are known only by address, or after another boot', () => {
+    const applied = [wasTold('cp0', 'Accepting', { bootID: 'cp1' }), wasTold('10.5.0.2', 'Accepting', { bootID: 'x' })];
+    const observation = observe({}, { status: { applied } });
+    const names = (seen) => contextOf(seen).status.applied.map(({ machine }) => machine);
+
+    expect(names(observation)).toEqual(['cp1', '10.5.0.2']);
+    expect(names({ ...observation, machinesIncomplete: 'no API server' })).toEqual(['cp0', '10.5.0.2']);
   });
 
   it.each([
