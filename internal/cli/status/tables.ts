@@ -20,7 +20,8 @@ export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secr
     expiresAt?.slice(0, 10) ?? '-',
     `${certificates.find(({ name }) => name === target)?.daysLeft ?? '-'}`,
     createdAt?.slice(0, 10) ?? 'unknown',
-    certificates.find(({ name }) => name === target)?.keyType ?? '-',
+    // The curve alone, so that the table fits in 80 columns.
+    certificates.find(({ name }) => name === target)?.keyType.replace(/^ecdsa-/, '') ?? '-',
   ]);
   return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED', 'KEY'], ...rows]);
 }
