@@ -1,6 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { folderOf } from '../../../test/support/folder.ts';
 import { describeReal } from '../../../test/support/real.ts';
 import { createProcesses } from './process-identity.ts';
 
@@ -28,6 +31,42 @@ describe('checking whether the process that owns a lock still runs', () => {
       expect(processes.liveness({ ...self, bootId: 'another boot' })).toBe('dead');
       expect(processes.liveness({ ...self, startedAt: '1' })).toBe('dead');
     });
+
+    it('reports "dead" for a killed process that its parent never reaps', async () => {
+      using stack = new DisposableStack();
+      const parent = spawn('sh', ['-c', 'sleep 60 & echo $!; exec sleep 60'], { stdio: ['ignore', 'pipe', 'ignore'] });
+      stack.defer(() => parent.kill());
+      const pid = Number(String(await once(parent.stdout, 'data')));
+      const statOf = async (id) => (await readFile(`/proc/${id}/stat`, 'utf8')).split(' ');
+      await expect.poll(async () => (await statOf(parent.pid))[1], { timeout: 10_000 }).toBe('(sleep)');
+      const owner = { ...self, pid, startedAt: (await statOf(pid))[21] };
+      expect(processes.liveness(owner)).toBe('alive');
+
+      process.kill(pid, 'SIGKILL');
+
+      await expect.poll(() => processes.liveness(owner), { timeout: 10_000 }).toBe('dead');
+      expect((await statOf(pid))[2]).toBe('Z');
+    });
+  });
+
+  it.each([
+    ['T', 1, 'alive'],
+    ['D', 1, 'alive'],
+    ['Z', 2, 'alive'],
+    ['Z', 1, 'dead'],
+  ])('reports a process in state %s with %i threads as "%s"', async (state, threads, liveness) => {
+    await using proc = await folderOf({});
+    for (const [name, text] of [
+      ['sys/kernel/random/boot_id', 'this boot'],
+      [`${process.pid}/stat`, `${process.pid} (a) Z (b) ${state} ${'0 '.repeat(16)}${threads} 0 4242 0`],
+    ]) {
+      await mkdir(join(proc.path, dirname(name)), { recursive: true });
+      await writeFile(join(proc.path, name), text);
+    }
+    const faked = createProcesses(proc.path);
+
+    expect(faked.self().startedAt).toBe('4242');
+    expect(faked.liveness(faked.self())).toBe(liveness);
   });
 
   it('reports "unknown" for a process on a different host, in a different container or without a boot ID', () => {

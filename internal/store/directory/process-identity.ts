@@ -31,7 +31,7 @@ export function createProcesses(proc = '/proc'): Processes {
       pid: process.pid,
       bootId: readOr('', () => readFileSync(`${proc}/sys/kernel/random/boot_id`, 'utf8').trim()),
       pidNamespace: readOr('', () => readlinkSync(`${proc}/self/ns/pid`)),
-      startedAt: startOf(proc, process.pid),
+      startedAt: statOf(proc, process.pid).startedAt,
     }),
     liveness(other) {
       const self = this.self();
@@ -43,22 +43,21 @@ export function createProcesses(proc = '/proc'): Processes {
       if (!exists(other.pid)) return 'dead';
       // The PID is in use. PIDs restart at every boot, so only the boot ID and the start time together identify the
       // process.
-      const startedAt = startOf(proc, other.pid);
+      const { startedAt, hasExited } = statOf(proc, other.pid);
       if (!areBootsKnown || startedAt === '' || other.startedAt === '') return 'unknown';
-      return startedAt === other.startedAt ? 'alive' : 'dead';
+      return startedAt === other.startedAt && !hasExited ? 'alive' : 'dead';
     },
   };
 }
 
-/**
- * Reads a process's start time from field 22 of /proc/PID/stat. Fields are counted after the process name in
- * parentheses, which may contain any character.
- */
-function startOf(proc: string, pid: number): string {
-  return readOr('', () => {
-    const text = readFileSync(`${proc}/${pid}/stat`, 'utf8');
-    return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
-  });
+/** Reads /proc/PID/stat. Fields are counted after the process name in parentheses, which may contain any character. */
+function statOf(proc: string, pid: number): { readonly startedAt: string; readonly hasExited: boolean } {
+  const text = readOr('', () => readFileSync(`${proc}/${pid}/stat`, 'utf8'));
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+  const [state, threads, startedAt = ''] = [3, 20, 22].map((field) => fields[field - 3]);
+  // A zombie keeps its PID until it is reaped, which the first process of a container may never do. The state is that
+  // of the main thread, and any other thread could still be writing.
+  return { startedAt, hasExited: state === 'Z' && threads === '1' };
 }
 
 function exists(pid: number): boolean {
