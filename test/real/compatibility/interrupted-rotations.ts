@@ -6,7 +6,7 @@ import { caOf } from '../../../pkg/bundle/index.ts';
 import { bundleIn, expectNothingLeft } from '../../e2e/end-state.ts';
 import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
 import type { RELEASES } from '../../support/released-ichor.ts';
-import { aLab, CURRENT } from './released-lab.ts';
+import { aLab, CURRENT, SLOWER_RESTARTS } from './released-lab.ts';
 
 type Release = (typeof RELEASES)[number];
 
@@ -120,7 +120,7 @@ export function interruptedRotations(stops: readonly Stop[], released: () => str
   it.concurrent.each(casesOf('keys'))(
     'completes a key rotation that an older release left in %s, with the same keys',
     async (stage, effect) => {
-      await using lab = await aLab();
+      await using lab = await aLab(...SLOWER_RESTARTS);
       const { directory } = lab;
       const old = startIchor([...ROTATE_KEYS.split(' '), '--dir', directory], { home: directory, program: released() });
       await untilAudit(

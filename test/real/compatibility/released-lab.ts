@@ -20,13 +20,20 @@ export function releaseForSuite(commit: string, edit?: SourceEdit) {
   return { tree: () => release.path, released: () => join(release.path, 'dist', 'ichor.js') };
 }
 
+/**
+ * The lab options for a key rotation by release 049db94. That release waits forever if two API servers of a node start
+ * in the same second. At this speed, as on real Talos, a server takes more than a second to become ready.
+ */
+export const SLOWER_RESTARTS = ['--boot-seconds', '5'];
+
 /** Starts a lab on which both the current `ichor` and an older release can run. */
 export async function aLab(...options: string[]) {
   const home = await folderOf({});
   const directory = join(home.path, 'lab');
   const env = { HOME: home.path, KUBECONFIG: undefined, TALOSCONFIG: undefined };
-  const size = ['--control-planes', '1', '--workers', '1', '--boot-seconds', '0.5'];
-  await output(process.execPath, [CURRENT, 'lab', 'up', directory, ...size, ...options], { env });
+  const size = ['--control-planes', '1', '--workers', '1'];
+  const speed = options.includes('--boot-seconds') ? [] : ['--boot-seconds', '0.5'];
+  await output(process.execPath, [CURRENT, 'lab', 'up', directory, ...size, ...speed, ...options], { env });
   return {
     directory,
     async ask(program: string, line: string) {

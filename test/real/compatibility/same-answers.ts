@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { apiAnswers } from '../../support/api-answers.ts';
 import { RELEASES } from '../../support/released-ichor.ts';
-import { aLab, bindWebRole, CURRENT } from './released-lab.ts';
+import { aLab, bindWebRole, CURRENT, SLOWER_RESTARTS } from './released-lab.ts';
 
 /** The commands that each release added, in an order in which they can run. Each exits with 0 unless it names a code. */
 const COMMANDS_SINCE = {
@@ -69,9 +69,10 @@ export const missingFrom = (now: string[], before: string[]) =>
 /** Runs the commands of a release and of all earlier ones with both programs, and compares the answers. */
 export function sameAnswers(commit: (typeof RELEASES)[number], released: () => string): void {
   it.concurrent(`gives the same exit codes and JSON fields as release ${commit}, in the CLI and the API`, async () => {
+    const options = commit === '049db94' ? SLOWER_RESTARTS : [];
     // A release cannot read what a later one has stored, so each has its own lab.
-    await using theirs = await aLab();
-    await using ours = await aLab();
+    await using theirs = await aLab(...options);
+    await using ours = await aLab(...options);
     await Promise.all([theirs, ours].map(bindWebRole));
     const differences = [];
     const commands = RELEASES.slice(0, RELEASES.indexOf(commit) + 1).flatMap((each) => COMMANDS_SINCE[each]);
