@@ -103,7 +103,8 @@ async function tryEveryUse(algorithm: KeyAlgorithm): Promise<void> {
 
   // Import, status, plan, backup and the lane.
   await ichor('cluster import --dir prod --talosconfig lab/talosconfig');
-  expect(await ichor('cluster status --dir prod')).toMatch(new RegExp(`^talos .* ${algorithm}$`, 'm'));
+  const shown = algorithm.replace('ecdsa-', '');
+  expect(await ichor('cluster status --dir prod')).toMatch(new RegExp(`^talos .* ${shown}$`, 'm'));
   expect(await ichor(`${ROTATE} --dry-run`)).toContain('Issuing');
   const backup = JSON.parse(await ichor('etcd backup now --dir prod -o json'));
   await ichor('cluster verify --dir prod --only before --yes');
