@@ -8,7 +8,7 @@ function tableWith(keyType) {
   return secretTable({
     secrets: [
       { target, fingerprint: 'ab'.repeat(32), ...dates },
-      { target: 'trustd-token', fingerprint: 'cd'.repeat(32) },
+      { target: 'talos-token', fingerprint: 'cd'.repeat(32) },
     ],
     certificates: [{ name: target, daysLeft: 3650, keyType }],
   }).split('\n');
@@ -18,7 +18,7 @@ it('the secret table shows the expiry and key type of a CA', () => {
   expect(tableWith('ecdsa-p256')).toEqual([
     'SECRET                 FINGERPRINT       EXPIRES     DAYS  CREATED     KEY',
     'kubernetes-aggregator  abababababababab  2037-01-01  3650  2027-01-04  p256',
-    'trustd-token           cdcdcdcdcdcdcdcd  -           -     unknown     -',
+    'talos-token            cdcdcdcdcdcdcdcd  -           -     unknown     -',
   ]);
 });
 
