@@ -12,6 +12,9 @@ const LOCAL_HEADER = '# Created by Ichor, so that these rules move with the dire
 const SELF_RULE = ' To commit them, delete the next line.\n/.gitignore';
 /** The header of a file that Ichor has let git see. */
 const SHORT_HEADER: RegExp = RegExp(`${LOCAL_HEADER} *$`, 'm');
+/** Precedes a rule of Ichor's that the owner could have written too, so that only Ichor's is ever lifted. */
+const MARK = '# Added by Ichor, while this file holds plain keys:';
+const MARKED_RULE: RegExp = RegExp(`^${MARK}\\s+/(.*?) *\\r?$\\n?`, 'gm');
 
 interface RuleFile {
   readonly path: string;
@@ -60,6 +63,14 @@ export async function excludeWhereverMoved(directory: string, patterns: readonly
   else if (local.state !== 'unusable') await append(local, [HEADER, ...rules]);
 }
 
+/** Appends `patterns` to the owner's `.gitignore` in `directory`, if that is outside a work tree. */
+export async function excludeInOwnersFile(directory: string, patterns: readonly string[]): Promise<void> {
+  const { shared, local } = await ruleFiles(directory);
+  if (shared !== undefined || local.state !== 'theirs') return;
+  const marked = lacking(local, rulesFor('', patterns)).map((rule) => `${MARK}\n${rule}`);
+  await append(local, marked);
+}
+
 /** Makes git ignore `patterns` anywhere in the work tree of `directory`, if it has one. Creates no file in it. */
 export async function excludeInWorkTree(directory: string, patterns: readonly string[]): Promise<void> {
   const { shared } = await ruleFiles(directory);
@@ -86,7 +97,7 @@ export async function endTemporaryExclusion(directory: string, patterns: readonl
   await rewrite(shared, shared.text.replaceAll(`${await temporaryBlock(directory, patterns)}\n`, ''));
 }
 
-/** Removes a rule that {@link excludeFromGit} added. */
+/** Removes a rule that {@link excludeFromGit} or {@link excludeInOwnersFile} added, and changes no tracked file. */
 export async function stopExcludingFromGit(directory: string, pattern: string): Promise<void> {
   const files = await ruleFiles(directory);
   const { shared, local } = files;
@@ -97,6 +108,15 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
       .join('\n');
   if (shared !== undefined) await rewrite(shared, without(shared, shared.prefix));
   if (without(local, '') !== local.text && (await isEditable(files))) await rewrite(local, without(local, ''));
+  if (
+    local.state === 'theirs' &&
+    addedPatterns(local).includes(pattern) &&
+    (await isUntracked(directory, '.gitignore'))
+  )
+    await rewrite(
+      local,
+      local.text.replace(MARKED_RULE, (block, added) => (added === pattern ? '' : block)),
+    );
 }
 
 /**
@@ -122,10 +142,15 @@ export async function hasOwnIgnoreRules(directory: string): Promise<boolean> {
   return [shared, local].some((file) => file?.text.includes(HEADER));
 }
 
-/** The patterns in the `.gitignore` that Ichor created in `directory`. Empty if there is no such file. */
+/** The patterns in the `.gitignore` that Ichor created in `directory`, or those that it marked in the owner's. */
 export async function ownIgnorePatterns(directory: string): Promise<string[]> {
+  return addedPatterns((await ruleFiles(directory)).local);
+}
+
+/** Whether the owner's `.gitignore` in `directory` has `pattern`, in the form in which Ichor appends it. */
+export async function isInOwnersFile(directory: string, pattern: string): Promise<boolean> {
   const { local } = await ruleFiles(directory);
-  return local.state === 'ours' ? addedPatterns(local) : [];
+  return local.state === 'theirs' && local.text.includes(`\n/${pattern}`);
 }
 
 /** Whether the `.gitignore` that Ichor created in `directory` has a rule that Ichor cannot have written. */
@@ -166,13 +191,14 @@ async function isEditable({ shared, local }: RuleFiles): Promise<boolean> {
 }
 
 /** Ichor only appends, so whatever precedes its header is the owner's. */
-function addedPatterns({ text }: RuleFile): string[] {
+function addedPatterns({ text, state }: RuleFiles['local']): string[] {
+  if (state !== 'ours') return [...text.matchAll(MARKED_RULE)].map(([, pattern = '']) => pattern);
   const added = text.slice(text.indexOf(LOCAL_HEADER));
   return added.split(/\r?\n/).flatMap((line) => (line.startsWith('/') ? [line.slice(1)] : []));
 }
 
 /** The owner may have appended rules too, so this takes only those that match a private file beside the `.gitignore`. */
-async function keyPatterns(local: RuleFile): Promise<string[]> {
+async function keyPatterns(local: RuleFiles['local']): Promise<string[]> {
   const folder = dirname(local.path);
   const names: string[] = [];
   for (const name of await readdir(folder)) {

@@ -11,11 +11,13 @@ export {
 export {
   endTemporaryExclusion,
   excludeFromGit,
+  excludeInOwnersFile,
   excludeInWorkTree,
   excludeTemporarily,
   excludeWhereverMoved,
   hasOwnersIgnoreRules,
   hasOwnIgnoreRules,
+  isInOwnersFile,
   ownIgnorePatterns,
   removeOwnIgnoreFile,
   settleOwnIgnoreFile,

@@ -1,3 +1,4 @@
+import { listForOwner } from '../../store/directory/git-guard.ts';
 import { credentialPath } from '../../store/index.ts';
 import { backUp, readPrivateFile, removePrivateFile, updateUserFile, writeSideFile } from './private-file.ts';
 
@@ -67,10 +68,15 @@ export function credentialFiles(directory: string): CredentialFiles {
         if (next === undefined) continue;
         // Back the file up unless *.old exists, which itself becomes the backup at the end of the rotation.
         if ((await readPrivateFile(path(name, '.old'))) === undefined) await backUp(path(name));
-        await updateUserFile(path(name), next);
+        await replace(path(name), next);
       }
     },
   };
+}
+
+async function replace(path: string, text: string): Promise<void> {
+  await listForOwner(path);
+  await updateUserFile(path, text);
 }
 
 async function take(path: string): Promise<void> {
@@ -79,7 +85,7 @@ async function take(path: string): Promise<void> {
   // If the switch is repeated (after a crash, or by a second user), *.old must keep the pre-rotation credentials.
   if ((await readPrivateFile(`${path}.old`)) !== undefined) await backUp(path);
   else await writeSideFile(`${path}.old`, (await readPrivateFile(path)) ?? NONE);
-  await updateUserFile(path, next);
+  await replace(path, next);
   await removePrivateFile(`${path}.new`);
 }
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type BundleDocument, BundleError, createEnvelope } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
-import { letIntoGit, renewGitRules } from '../../store/directory/git-guard.ts';
+import { letIntoGit, listForOwner, renewGitRules } from '../../store/directory/git-guard.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT, HISTORY_DOCUMENT, isDocumentName } from '../../store/documents.ts';
 import { documentPath, sealDocument } from '../../store/files/document-files.ts';
 import { findBundle } from '../../store/index.ts';
@@ -52,8 +52,10 @@ export async function createClusterDirectory(directory: string, content: NewDire
     throw alreadyExists(talosconfigPath);
   }
   const exported = await restore(directory, content, await exportDocument(document, { path, recipients }));
+  await listForOwner(talosconfigPath);
   if (present === undefined) await writeKeyFile(talosconfigPath, talosconfig);
   if (origin !== undefined) await writeOrigin(directory, origin);
+  if (!exported.encrypted) await listForOwner(path);
   await writeExport(path, exported);
   await renewGitRules(directory, { bundleName: 'secrets.yaml', isEncrypted: exported.encrypted });
   return exported;

@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, sep } from 'node:path';
 import {
   endTemporaryExclusion,
   excludeFromGit,
+  excludeInOwnersFile,
   excludeInWorkTree,
   excludeTemporarily,
   excludeWhereverMoved,
@@ -11,6 +12,7 @@ import {
   gitTopOf,
   hasOwnIgnoreRules,
   isIgnoredByGit,
+  isInOwnersFile,
   makeFolder,
   ownIgnorePatterns,
   settleOwnIgnoreFile,
@@ -42,6 +44,8 @@ type Bundle = Omit<Inspection, 'repairs'>;
 
 /** Matches the fingerprint in the name of a copy. */
 export const ID_PATTERN: string = '?'.repeat(12);
+
+const PREVIOUS_PATTERN: string = `secrets.previous-${ID_PATTERN}.yaml`;
 
 /** Matches the temporary file of an atomic write, which a killed process leaves behind. */
 const TEMPORARY_PATTERN = `**/.*.${'?'.repeat(16)}.tmp`;
@@ -96,6 +100,14 @@ async function checkIgnored(directory: string, plain: readonly string[], adding:
 }
 
 /**
+ * Lists a plain bundle or credential file in the owner's `.gitignore` beside it, if that is the only place for a rule.
+ * Never fails: the file may be read-only, and a command inside a work tree adds the rule to `.git/info/exclude`.
+ */
+export async function listForOwner(path: string): Promise<void> {
+  await excludeInOwnersFile(dirname(path), [gitPattern(basename(path))]).catch(() => undefined);
+}
+
+/**
  * Removes Ichor's git ignore rules for a file that is now encrypted. Errors are dropped, because the rotation's summary
  * warns if git still ignores the encryption patch.
  */
@@ -124,7 +136,7 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
   const documents = further.filter((path) => dirname(path) === 'documents').map((path) => gitPattern(basename(path)));
   const inTop = addRules(directory, {
     named: [
-      `secrets.previous-${ID_PATTERN}.yaml`,
+      PREVIOUS_PATTERN,
       ...ownBundle.map((name) => `${name}.kept-${ID_PATTERN}`),
       ...generationsOf(inUse, ID_PATTERN),
       EXPORT_PATTERN,
@@ -147,9 +159,13 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
     if (existsSync(folder))
       await addRules(folder, { named: KEY_DOCUMENTS, ignore: [...documents, basename(LAST_EXPORT)] });
   }
+  const credentials = inUse.filter((name) => existsSync(join(directory, name)));
+  await excludeInOwnersFile(directory, [...(bundle.isEncrypted ? [] : ownBundle), ...credentials]);
+  if (isInside || bundle.isEncrypted) return;
+  const path = join(directory, bundle.bundleName);
   // The bundle's temporary file is beside it.
-  if (!isInside && !bundle.isEncrypted)
-    await excludeWhereverMoved(dirname(join(directory, bundle.bundleName)), [TEMPORARY_PATTERN]);
+  await excludeWhereverMoved(dirname(path), [TEMPORARY_PATTERN]);
+  await listForOwner(path);
 }
 
 function credentialsIn(directory: string): string[] {
@@ -221,6 +237,7 @@ async function isInUse(directory: string): Promise<boolean> {
     ['operations', ORIGIN_NAME, ...RECORDS].some((name) => existsSync(join(directory, name))) ||
     names.some((name) => isUnexportedCopy(name) || isKeyDocument(name)) ||
     (await ownIgnorePatterns(directory)).includes('lock/') ||
+    (await isInOwnersFile(directory, PREVIOUS_PATTERN)) ||
     (names.includes('.gitignore') && (await ownIgnorePatterns(join(directory, 'documents'))).length > 0)
   );
 }

@@ -110,13 +110,36 @@ describeReal('the files that an owner commits', { programs: ['git', 'sops', 'age
     else expect(repairs).toEqual([expect.stringContaining('git does not ignore the private keys')]);
   });
 
-  // A known limit: outside a work tree, the owner's file is the only place for a rule, and git can remove it.
-  it("get only a note about keys that were imported outside git, beside the owner's own .gitignore", async () => {
-    const { sh, open, staged } = await aWorkplace('mkdir prod; echo mine >prod/.gitignore');
+  it.each([
+    ['this release', 'true'],
+    ['an earlier release', "sed -i '/holds plain keys/,+1d' prod/.gitignore"],
+  ])("include no key that %s imported outside git, beside the owner's own .gitignore", async (_, line) => {
+    const { sh, open, staged } = await aWorkplace('mkdir prod; printf mine >prod/.gitignore');
+    await sh(`${line}; touch prod/mine`);
+    if (line !== 'true') await open();
     await sh('git init -q');
 
-    expect((await open()).repairs).toEqual([expect.stringContaining('git does not ignore the private keys')]);
-    expect(await staged()).toContain('prod/secrets.yaml');
+    expect(await staged()).toEqual(['prod/.gitignore']);
+  });
+
+  it.each([
+    ['mine', ['prod/.gitignore', 'prod/secrets.yaml']],
+    ['/secrets.yaml', ['prod/.gitignore']],
+  ])("include an encrypted bundle unless the owner's own rule (%s) hides it", async (rule, expected) => {
+    const { sh, open, staged } = await aWorkplace(`mkdir prod; echo ${rule} >prod/.gitignore`);
+    await sh(ENCRYPT);
+    await open();
+    await sh('git init -q');
+
+    expect(await staged()).toEqual(expected);
+  });
+
+  it("keep the owner's .gitignore as it is, where Ichor has only read", async () => {
+    const { at, sh, open } = await aWorkplace();
+    await sh('echo mine >prod/.gitignore');
+    await open();
+
+    expect(readFileSync(at('prod/.gitignore'), 'utf8')).toBe('mine\n');
   });
 
   // A known limit: at the top of a work tree, the rules that git cannot remove are in that repository's `.git`.

@@ -11,9 +11,11 @@ export const STEPS = {
   rotated: 'cp -a "$SAVED/rotated" prod',
   'imported by 0.11.0': 'cp -a "$SAVED/0415cc5f" prod',
   'imported by 0.12.0': 'cp -a "$SAVED/9b27621d" prod',
+  'own rules': 'mkdir prod; echo "*.swp" >prod/.gitignore',
   import: `${IMPORT} prod`,
   'import at the top': `${IMPORT} .`,
   open: 'ichor operation list --dir "$DIR"',
+  'get credentials': 'ichor cluster credentials --dir "$DIR"; test -s "$DIR/kubeconfig"',
   'back up': 'ichor etcd backup now --dir "$DIR"',
   export: EXPORT,
   'export by name': `${EXPORT} --to "$DIR/saved-$$.yaml"`,
@@ -81,11 +83,18 @@ export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
   // Git can remove a committed .gitignore, and the rules in .git/info/exclude do not follow a rename.
   [['imported by 0.12.0', 'init', 'commit', 'open'], IN_PLACE],
   [['rotated', 'export by name', 'init', 'add a rule', 'commit the rules', 'open'], IN_PLACE],
+  // Git can remove the owner's .gitignore, so only a commit is safe until Ichor has run in the work tree.
+  [['own rules', 'import', 'get credentials', 'init'], ['commit']],
+  [['own rules', 'import', 'init inside'], ['commit']],
+  [['own rules', 'import', 'init', 'open'], IN_PLACE],
   // Git treats an encrypted file like any other of the owner's, so only a commit is safe.
   [['init', 'import', 'encrypt', 'open'], ['commit']],
   [['imported', 'init inside', 'encrypt', 'open'], ['commit']],
   [['imported by 0.12.0', 'init', 'encrypt', 'open'], ['commit']],
   [['imported by 0.12.0', 'init inside', 'commit', 'encrypt', 'open'], ['commit']],
+  [['own rules', 'import', 'encrypt', 'open', 'init'], ['commit']],
+  [['own rules', 'import', 'save with spaces and CRLF', 'init', 'encrypt', 'open'], ['commit']],
+  [['own rules', 'import', 'init', 'commit', 'encrypt', 'open'], ['commit']],
   [['rotated', 'init', 'export encrypted'], ['commit']],
   [['rotated', 'init beside', 'export', 'export encrypted'], ['commit']],
 ];
