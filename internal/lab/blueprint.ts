@@ -85,8 +85,8 @@ export function endpointUrl({ endpoint }: LabAddresses): string {
   return `https://${endpoint}:${KUBERNETES_PORT}`;
 }
 
-/** The type and PEM label of a CA's key. */
-export type CaKey = Pick<CreateCaOptions, 'algorithm' | 'keyLabel'>;
+/** The type and PEM label of a CA's key, and when the CA is valid. */
+export type CaKey = Partial<Pick<CreateCaOptions, 'algorithm' | 'keyLabel' | 'now' | 'validityMs'>>;
 
 /** New secrets, as `talosctl gen secrets` makes them. `keyOf` chooses other keys than the usual ones. */
 export async function newBundle(now: number, keyOf: (target: CaTarget) => CaKey = () => ({})): Promise<BundleDocument> {

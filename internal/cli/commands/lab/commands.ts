@@ -38,13 +38,14 @@ the nodes, their configs and the Talos version from the running cluster. It chan
     },
     {
       flags: '--from <path>',
-      summary: 'rehearse on the secrets and configurations of this directory, or of this secrets.yaml',
+      summary: 'rehearse on a copy of this cluster directory, or of this secrets.yaml',
       completes: 'directory',
     },
     {
       flags: '--replace-keys',
-      summary: 'with --from: replace the real keys, certificates and tokens with new ones',
+      summary: 'with --from: replace the real keys, certificates and tokens with new ones (the default)',
     },
+    { flags: '--no-replace-keys', summary: 'with --from: keep the real keys, which the lab writes in plain text' },
     {
       flags: '--identity <file>',
       summary: 'with --from: age identity that opens an encrypted secrets.yaml; or ICHOR_PASSPHRASE',

@@ -310,6 +310,7 @@ describeReal('ichor lab', { loopback: true }, () => {
     [['--boot-seconds', 'soon'], '--boot-seconds: "soon" is not a number'],
     [['--control-planes', '0'], 'a lab has 1 to 9 control planes, not 0'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
+    [['--no-replace-keys'], '--no-replace-keys needs --from: a new lab has new keys'],
     [['--identity', 'key.txt'], '--identity needs --from: the secrets of a new lab are not encrypted'],
   ])('refuses `ichor lab up` with the invalid options %j and leaves no files behind', async (options, message) => {
     const run = await runInProcess(['lab', 'up', directory, ...options]);

@@ -14,8 +14,11 @@ export async function rehearsalOf(invocation: Invocation): Promise<Rehearsal | u
   const { options, environment } = invocation;
   const from = text(options, 'from');
   if (from === undefined) {
-    if (flag(options, 'replaceKeys'))
-      throw new CliError('usage', '--replace-keys needs --from: a new lab has new keys');
+    if (options.replaceKeys !== undefined)
+      throw new CliError(
+        'usage',
+        `--${options.replaceKeys ? '' : 'no-'}replace-keys needs --from: a new lab has new keys`,
+      );
     if (text(options, 'identity') !== undefined)
       throw new CliError(
         'usage',
@@ -26,7 +29,7 @@ export async function rehearsalOf(invocation: Invocation): Promise<Rehearsal | u
   }
   return readRehearsal({
     from: resolve(environment.workingDirectory, from),
-    replaceKeys: flag(options, 'replaceKeys'),
+    replaceKeys: options.replaceKeys !== false,
     credentials: await credentialsOf(invocation),
     liveNodes: flag(options, 'offline') ? undefined : () => liveNodesOf(invocation, from),
   });

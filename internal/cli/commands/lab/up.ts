@@ -85,7 +85,7 @@ function forwarded({ options, environment }: Invocation, lab: OpenLabOptions): s
     const value = text(options, name);
     return value === undefined ? [] : [`--${name}`, resolve(workingDirectory, value)];
   });
-  return [...values, ...paths, ...(flag(options, 'replaceKeys') ? ['--replace-keys'] : [])];
+  return [...values, ...paths, ...(options.replaceKeys === false ? ['--no-replace-keys'] : [])];
 }
 
 function topologyLine(
