@@ -29,7 +29,7 @@ export {
   parseKeyRotationRecord,
   writeKeyRotationRecord,
 } from './key-rotation-record.ts';
-export { type BundleFormat, TALOSCTL_LAYOUT } from './layout.ts';
+export { type BundleFormat, TALOSCTL_LAYOUT, TERRAFORM_LAYOUT } from './layout.ts';
 export { type BundleCredentials, decryptFile, encryptionOf, type OpenBundleOptions, readersOf } from './open-file.ts';
 export { type BundleParts, bundleFields, bundleFromParts, terraformJsonFromParts } from './parts.ts';
 export type { Encryption } from './protection.ts';

@@ -36,6 +36,7 @@ import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { printLine, withNotesOn } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { readerAdvice, warningsField } from '../readers.ts';
+import { READERS, refuseOverwrite } from './refuse-overwrite.ts';
 
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
   talosctl: 'talosctl',
@@ -47,9 +48,6 @@ const FORMATS: Readonly<Record<string, ExportFormat>> = {
 
 /** The formats that can go to a pipe. */
 const PIPED: readonly string[] = ['talosctl', 'terraform-json', 'changed-fields'];
-
-/** For each `--format`, the command that the user loads the export with. */
-const READERS: Readonly<Record<string, string>> = { terraform: 'terraform import', 'cluster-api': 'kubectl apply' };
 
 /** `ichor cluster bundle-export` */
 export async function runExport(invocation: Invocation): Promise<ExitName> {
@@ -82,16 +80,14 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const { exported, steps } = backup
     ? { exported: backup, steps: [] }
     : await exportForTool(invocation, cluster, { ...how, bundle });
-  const { bytes, encrypted, fingerprint, certificates } = exported;
+  const { encrypted, fingerprint, certificates, notes: usage = [] } = exported;
+  await refuseOverwrite(invocation, cluster, earlier, encrypted);
   for (const warning of warnings) printLine(environment.stderr, `warning: ${warning}`);
-  if (path === undefined) {
-    environment.stdout.write(Buffer.from(bytes).toString('utf8'));
-    return 'ok';
-  }
+  if (path === undefined) return writeToPipe(invocation, exported);
   const kept = (await earlier?.keepBeside(exported)) ?? [];
   await saveFile(invocation, path, exported, cluster);
   const saved = (await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [];
-  const notes = [...missing, ...kept, ...saved];
+  const notes = [...missing, ...kept, ...saved, ...usage];
   // An ignored export is the usual result, so the JSON has no warning for it.
   const asides = [...(await ignoredExportNotes(path, exported)), ...formatNotes(format)];
   for (const note of [...notes, ...asides]) output.say(`note: ${note}`);
@@ -111,6 +107,12 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
       ...(steps.length > 0 ? ['', ...steps] : []),
     ].join('\n'),
   );
+  return 'ok';
+}
+
+function writeToPipe({ environment }: Invocation, { bytes, notes = [] }: ExportedBundle): ExitName {
+  for (const note of notes) printLine(environment.stderr, `note: ${note}`);
+  environment.stdout.write(Buffer.from(bytes).toString('utf8'));
   return 'ok';
 }
 

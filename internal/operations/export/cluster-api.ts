@@ -15,6 +15,15 @@ export function clusterApiName(origin: Origin | undefined, given: string | undef
   throw new OperationError('usage', `${JSON.stringify(name)} is not a valid name for a Cluster API Cluster`);
 }
 
+/** The fields that {@link clusterApiSecrets} writes. */
+export const CLUSTER_API_FIELDS: readonly (readonly string[])[] = [
+  ['apiVersion'],
+  ['kind'],
+  ['metadata', 'name'],
+  ['metadata', 'labels', 'cluster.x-k8s.io/cluster-name'],
+  ...['bundle', 'tls.crt', 'tls.key'].map((name) => ['data', name]),
+];
+
 /**
  * The two Secrets that the Talos bootstrap provider creates once and never updates. They have no type and no owner, so
  * an apply keeps those of the existing Secrets. Exposes the keys.

@@ -41,6 +41,8 @@ export interface ExportedBundle {
   readonly bytes: Uint8Array;
   readonly encrypted: boolean;
   readonly inventory: Inventory;
+  /** What the owner must know to use it. */
+  readonly notes?: readonly string[];
   readonly fingerprint: string;
   readonly certificates: readonly { readonly name: CaTarget; readonly fingerprint: string }[];
 }
@@ -71,7 +73,27 @@ export async function exportBundle(
   const fields = bundleFields(bundle)
     .map(([field, value]) => [field.join('.'), value] as const)
     .filter(([name]) => changed.has(name));
-  return exportPlain(Buffer.from(`${JSON.stringify(Object.fromEntries(fields), undefined, 2)}\n`), bundle, options);
+  const json = Buffer.from(`${JSON.stringify(Object.fromEntries(fields), undefined, 2)}\n`);
+  return { ...(await exportPlain(json, bundle, options)), notes: decodingNotes(rotated) };
+}
+
+/** The documents of Talos 1.14 and later that take as plain PEM what a bundle has as base64. */
+const PEM_DOCUMENTS: readonly (readonly [Target, string])[] = [
+  ['kubernetes', 'KubeAPIServerCAConfig'],
+  ['kubernetes-aggregator', 'KubeAggregatorCAConfig'],
+  ['service-account', 'KubeServiceAccountConfig'],
+  ['etcd', 'EtcdCAConfig'],
+];
+
+function decodingNotes(rotated: readonly Target[]): string[] {
+  const uses = PEM_DOCUMENTS.filter(([target]) => rotated.includes(target)).map(([target, kind]) => {
+    const names = fieldsOf(target).map((field) => field.join('.'));
+    return `${names.join(' and ')} for ${kind}`;
+  });
+  if (uses.length === 0) return [];
+  return [
+    `the values fit secrets.yaml as they are. If your template is a machine config with one of these documents, which take PEM, first decode with base64 -d: ${uses.join('; ')}`,
+  ];
 }
 
 /** Exports the Secrets of Cluster API's Talos bootstrap provider for the Cluster of this name. */

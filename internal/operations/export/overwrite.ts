@@ -16,12 +16,15 @@ import { historyForExport } from '../../store/outdated-bundle.ts';
 import { OperationError } from '../error.ts';
 import { writeSideFile } from '../handoff/private-file.ts';
 import type { ExportedBundle } from './export-bundle.ts';
+import { contentsOf, type FileContents } from './file-contents.ts';
 import { inventoryOf, inventoryOfExport, labelledInventory } from './inventory.ts';
 
 /** A file that an export is about to replace. */
 export interface EarlierExport {
+  readonly path: string;
   /** Its content, if it can be opened. */
   readonly document: BundleDocument | undefined;
+  readonly contents: FileContents;
   /** Copies the file if `exported` may lack one of its keys, and returns a warning that says so. */
   keepBeside(exported: ExportedBundle): Promise<string[]>;
 }
@@ -41,7 +44,8 @@ export async function checkOverwrite(
   if (bytes.length === 0) return undefined;
   if (isOutdated) throw refusal('may be newer than this outdated bundle');
   const { bundle } = await store.readBundle();
-  const document = await openAnyFormat(bytes, file, bundle).catch(() => undefined);
+  const plain = await decryptFile(bytes, file).catch(() => undefined);
+  const document = plain && (await openAnyFormat(plain, file, bundle).catch(() => undefined));
   const held = document ? await inventoryOfExport(document) : labelledInventory(bytes);
   const [bare, history] = [await inventoryOf(bundle), await historyForExport(store)];
   const stored = await inventoryOf(bundle, store).catch(() => bare);
@@ -49,7 +53,9 @@ export async function checkOverwrite(
   if (live.length > 0)
     throw refusal(`is newer than this bundle, or of another cluster: this store does not know its ${live.join(', ')}`);
   return {
+    path,
     document,
+    contents: contentsOf(bytes, plain),
     async keepBeside({ inventory }) {
       // Another tool's format has no place for a retired key, so it is enough that the store has that of a bare bundle.
       const survivors = held?.attached.length === 0 ? [inventory, stored] : [inventory];
@@ -69,11 +75,10 @@ export function keptSuffix(bytes: Uint8Array, held: Inventory | undefined): stri
 }
 
 async function openAnyFormat(
-  bytes: Uint8Array,
+  plain: Uint8Array,
   file: OpenBundleOptions,
   current: SecretsBundle,
 ): Promise<BundleDocument> {
-  const plain = await decryptFile(bytes, file);
   const document = await openBundle(plain, file).catch(() => {
     const first = parseAllDocuments(decodeText(plain), { schema: 'failsafe' })[0]?.toJS();
     const inSecret = stringAt(first, 'data', 'bundle');

@@ -245,7 +245,7 @@ function exportedTo({ kind, path, resource }: Origin): StaleCopy {
   if (kind === 'terraform' && resource === undefined) {
     // The import saw no resource to replace. An ephemeral one leaves none, and its owner keeps the secrets as JSON.
     const refresh =
-      'Do not apply until Terraform reads the new secrets: talos_machine would restore the old configs. Replace the JSON that it reads with this export:';
+      'Do not apply until Terraform reads the new secrets: talos_machine would restore the old configs. In the file that it reads, replace only those secrets with this export, and keep any encryption:';
     const what = `The Terraform machine_secrets that were ${path === undefined ? 'piped into the import' : `imported from ${path}`}`;
     return { what, refresh, ...exported('terraform-json') };
   }
