@@ -19,7 +19,7 @@ export const LANE_EXIT = { passed: 0, failed: 1, incomplete: 3 } as const satisf
 >;
 
 /** The cluster to verify, wherever its state is stored. */
-export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints'> {
+export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints' | 'setPaused'> {
   readonly kind: 'directory' | 'controller';
   /** The arguments that make `ichor` work on this cluster. */
   readonly selection: readonly string[];
@@ -45,7 +45,7 @@ export async function laneOn(
   target: LaneTarget,
   run: LaneRun,
 ): Promise<{ readonly report: LaneReport; readonly files: readonly string[] }> {
-  const { audit, bundle, changeEndpoints, selection, readContext } = target;
+  const { audit, bundle, changeEndpoints, setPaused, selection, readContext } = target;
   const { reports, ask, say, clock, command, killController, cluster, interrupted } = run;
   const secrets = [await bundle()];
   await makeFolder(reports);
@@ -64,6 +64,7 @@ export async function laneOn(
     audit,
     bundle,
     changeEndpoints,
+    setPaused,
     reboots: run.reboots,
     power: powerOf(run),
     ask,

@@ -12,7 +12,7 @@ export interface Check {
   readonly found: string;
 }
 
-/** The outcome of a step. For `not-done`, the report gives the reason in `why`. */
+/** The outcome of a step. `not-done` is a skipped or an incomplete one, and the report gives the reason in `why`. */
 export type Outcome = 'passed' | 'failed' | 'not-done';
 
 /** One step, as the report shows it. */
@@ -84,6 +84,8 @@ export interface LaneContext {
   readonly interrupted?: AbortSignal | undefined;
   /** Reads the current audit log. */
   audit(): Promise<readonly AuditLine[]>;
+  /** Pauses or resumes an operation, without the delay of starting a process. */
+  setPaused(operation: string, paused: boolean): Promise<void>;
   /** Reads the current bundle. */
   bundle(): Promise<SecretsBundle>;
   /** The value of `--reboots` for the steps `etcd` and `all`. */
@@ -101,7 +103,7 @@ export interface LaneContext {
 export interface LaneMemory {
   configMap?: string;
   snapshot?: { readonly path: string; readonly sha256: string };
-  etcdCa?: string;
+  etcdCa?: string | undefined;
 }
 
 /** One step of `ichor cluster verify`, such as a test rotation and its checks. */

@@ -33,7 +33,7 @@ rotation, aborts one, and writes a report. It reboots the control planes, so use
 Steps:
 ${STEPS.map(({ id, title, disturbs }) => `  ${id.padEnd(12)} ${title}${disturbs === undefined ? '' : `\n${' '.repeat(15)}${disturbs}`}`).join('\n')}
 
-Exit codes: 0 passed, 1 a check failed, 2 invalid command line, 3 some steps were skipped.
+Exit codes: 0 passed, 1 a check failed, 2 invalid command line, 3 a step was skipped or incomplete.
 `;
 
 /** The command line is invalid. The message says why. */

@@ -45,6 +45,8 @@ export interface SecretTrial {
 export interface Bundles {
   readonly tried: SecretsBundle;
   readonly current: SecretsBundle;
+  /** The secrets to try. */
+  readonly targets: readonly Target[];
 }
 
 /**

@@ -4,6 +4,11 @@ import type { LaneReport, StepReport } from './model.ts';
 /** How an outcome is shown. */
 export const WORDS = { passed: 'passed', failed: 'FAILED', 'not-done': 'skipped', incomplete: 'incomplete' } as const;
 
+/** How a step's outcome is shown. One that has checked something was not skipped. */
+export function wordOf({ outcome, checks }: Pick<StepReport, 'outcome' | 'checks'>): string {
+  return outcome === 'not-done' && checks.length > 0 ? WORDS.incomplete : WORDS[outcome];
+}
+
 /** What the output and the report say about a lab. */
 export const SIMULATED = 'This is a simulated lab, so the result says nothing about real hardware.';
 
@@ -23,9 +28,7 @@ export function reportText(report: LaneReport): string {
     '',
     '| step | description | outcome | duration |',
     '|---|---|---|---|',
-    ...steps.map(
-      (step) => `| [${step.id}](#${step.id}) | ${step.title} | ${WORDS[step.outcome]} | ${seconds(step.tookMs)} |`,
-    ),
+    ...steps.map((step) => `| [${step.id}](#${step.id}) | ${step.title} | ${wordOf(step)} | ${seconds(step.tookMs)} |`),
     ...steps.flatMap(stepText),
     '',
   ].join('\n');
@@ -37,7 +40,7 @@ function stepText(step: StepReport): string[] {
     '',
     `## ${step.id}`,
     '',
-    `${step.title}: ${WORDS[step.outcome]}${step.why === undefined ? '' : ` (${step.why})`}.`,
+    `${step.title}: ${wordOf(step)}${step.why === undefined ? '' : ` (${step.why})`}.`,
     ...(step.checks.length === 0
       ? []
       : [

@@ -1,8 +1,9 @@
-import type { Target } from '../../api/v1alpha1/index.ts';
+import { TARGETS, type Target } from '../../api/v1alpha1/index.ts';
 import { messageOf } from '../../pkg/errors/index.ts';
 import type { AuditLine } from './audit.ts';
 import type { Checks } from './checks.ts';
-import { type IchorRun, lastLine } from './ichor.ts';
+import { type Hold, holdAt } from './hold.ts';
+import { lastLine } from './ichor.ts';
 import type { LaneContext } from './model.ts';
 import type { Machine } from './readings.ts';
 import type { Watched } from './tally.ts';
@@ -17,9 +18,10 @@ export interface Rotated {
   readonly watched: Watched;
 }
 
-/** The arguments for an unattended rotation. */
-export function rotateArgs(targets: readonly Target[]): readonly string[] {
-  return ['cluster', 'rotate', '--only', targets.join(','), '--yes', '--follow'];
+/** The arguments for an unattended rotation. A step names its restart policy, so that its prompt stays true. */
+export function rotateArgs(targets: readonly Target[], restarts: 'never' | 'needed' | 'rolling'): readonly string[] {
+  const selection = targets === TARGETS ? ['--all'] : ['--only', targets.join(',')];
+  return ['cluster', 'rotate', ...selection, '--restart-policy', restarts, '--yes', '--follow'];
 }
 
 /** The user's choice of `--reboots`, as arguments. */
@@ -27,17 +29,17 @@ export function rebootArgs({ reboots }: LaneContext): readonly string[] {
   return reboots === undefined ? [] : ['--reboots', reboots];
 }
 
-/** Runs a rotation while watching the cluster. `during` runs concurrently with it. */
+/** Runs a rotation while watching the cluster. It is paused at each of the `holds`. */
 export async function rotate(
   context: LaneContext,
   args: readonly string[],
-  during: (run: IchorRun, seen: number) => Promise<void> = async () => undefined,
+  holds: readonly Hold[] = [],
 ): Promise<Rotated> {
   const seen = (await context.audit()).length;
   const { result, watched } = await whileWatching(context, async () => {
     const run = context.ichor.start(args);
     try {
-      await during(run, seen);
+      await holdAt(context, run, seen, holds);
     } finally {
       await run.ended.catch(() => undefined);
     }
@@ -66,11 +68,6 @@ export async function checkEnd(context: LaneContext, checks: Checks, rotated: Ro
 /** Whether an audit entry records that the named action, such as `reboot`, was requested successfully. */
 export function isSent(line: AuditLine, effect: string): boolean {
   return line.effect === effect && line.phase === 'after' && line.outcome === 'ok';
-}
-
-/** Whether the audit log shows that a node got the config of a stage. It stands in for a state that no poll saw. */
-export function wasApplied({ trail }: Pick<Rotated, 'trail'>, stage: string, machine: string): boolean {
-  return trail.some((line) => line.stage === stage && line.machine === machine && line.effect === 'apply-config');
 }
 
 /** How long a cluster may take to become healthy after the last change, in ms. */
@@ -108,6 +105,9 @@ async function whatIsNotWhole({ machines, readings }: LaneContext): Promise<stri
   if (typeof nodes === 'string') return [`the Nodes cannot be listed: ${nodes}`];
   const perPlane = await Promise.all(planes.map((machine) => planeProblem(machine, planes.length, readings)));
   return [
+    ...machines
+      .filter(({ name }) => !nodes.some((node) => node.name === name))
+      .map(({ name }) => `the Node ${name} is gone`),
     ...nodes.filter((node) => !node.ready).map((node) => `the Node ${node.name} is not Ready`),
     ...nodes.filter((node) => node.cordoned).map((node) => `the Node ${node.name} is cordoned`),
     ...perPlane.flat(),

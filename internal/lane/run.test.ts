@@ -101,6 +101,21 @@ describe('running the steps of `ichor cluster verify`', () => {
     assert.deepEqual([report.outcome, outcomes(report)], ['incomplete', ['reads not-done: one control plane']]);
   });
 
+  it('reports a step that missed a state as incomplete, and runs the steps that need it', async () => {
+    const hasty = disturbing('rotates', {
+      async run(_context, checks) {
+        checks.that('it ends well', true, 'yes');
+        checks.missed('both CAs', 'too late');
+      },
+    });
+
+    const report = await run([hasty, disturbing('again', { needs: ['rotates'] })]);
+
+    assert.equal(report.outcome, 'incomplete');
+    assert.deepEqual(outcomes(report), ['rotates not-done: not observed: both CAs (too late)', 'again passed']);
+    assert.match(reportText(report), /\(#rotates\) \| Read something \| incomplete/);
+  });
+
   it('skips a disruptive step that the user does not confirm, and the steps that depend on it', async () => {
     const report = await run([reads, disturbing('rotates'), { ...reads, id: 'looks', needs: ['rotates'] }], false);
 

@@ -10,7 +10,7 @@ import {
   type Step,
   type StepReport,
 } from './model.ts';
-import { SIMULATED, WORDS } from './report.ts';
+import { SIMULATED, wordOf } from './report.ts';
 
 /** The options for running the steps of `ichor cluster verify`. */
 export interface RunOptions {
@@ -83,13 +83,13 @@ function outcomeOf(reports: readonly StepReport[]): LaneReport['outcome'] {
 }
 
 function whyNot(step: Step, reports: readonly StepReport[]): string | undefined {
-  const outcomes = new Map<string, Outcome>(reports.map((report) => [report.id, report.outcome]));
   const failed = reports.find((report) => report.outcome === 'failed');
   if (step.disturbs !== undefined && failed !== undefined) {
     return `the step ${failed.id} failed; the cluster is left as it is for inspection`;
   }
-  // Find a prerequisite step that did not run. One that failed counts as run, because it still left results.
-  const missing = (step.needs ?? []).find((id) => (outcomes.get(id) ?? 'not-done') === 'not-done');
+  // Find a prerequisite step that did not run. A failed or incomplete one counts as run, because it left results.
+  const ran = reports.filter(({ outcome, checks }) => outcome !== 'not-done' || checks.length > 0).map(({ id }) => id);
+  const missing = (step.needs ?? []).find((id) => !ran.includes(id));
   return missing === undefined ? undefined : `the step ${missing} was skipped`;
 }
 
@@ -110,13 +110,14 @@ async function runStep(step: Step, context: LaneContext): Promise<StepReport> {
   let outcome: Outcome = 'passed';
   try {
     await step.run(context, checks);
+    if (checks.unobserved.length > 0) [outcome, why] = ['not-done', `not observed: ${checks.unobserved.join('; ')}`];
     if (checks.list.some((check) => !check.ok)) outcome = 'failed';
   } catch (error) {
     const isStopped = interrupted?.aborted === true;
     outcome = (isStopped || error instanceof NotDone) && checks.list.every((check) => check.ok) ? 'not-done' : 'failed';
     why = isStopped && error === interrupted.reason ? INTERRUPTED : messageOf(error);
-    context.say(`  ${WORDS[outcome]}: ${why}`);
   }
+  if (why !== undefined) context.say(`  ${wordOf({ outcome, checks: checks.list })}: ${why}`);
   const tookMs = Math.round(clock.monotonic() - begun);
   const { list, figures } = checks;
   return {

@@ -21,7 +21,8 @@ export interface Watched {
   readonly longestUnavailableMs: Readonly<Record<string, number>>;
   /** The number of requests to the metrics API, and how many of them failed. */
   readonly metrics: { readonly asked: number; readonly failed: number };
-  readonly looks: number;
+  /** How many lists of Nodes, etcd members and extension APIs were read. */
+  readonly answered: { readonly nodes: number; readonly members: number; readonly extensions: number };
 }
 
 /** One observation of the cluster. A value that could not be read is `undefined`. */
@@ -56,16 +57,19 @@ export function createTally(planes: readonly string[]): Tally {
   const members = createMembers();
   const unready = createGaps();
   const unavailable = createGaps();
+  const extensions = new Set<string>();
   const trust = new Map<string, (readonly string[])[]>(planes.map((name) => [name, []]));
   const headers: (readonly string[])[] = [];
   const metrics = { asked: 0, failed: 0 };
+  const answered = { nodes: 0, members: 0, extensions: 0 };
   let allUnready = 0;
   let wereAllUnready = false;
-  let looks = 0;
 
   return {
     add(look) {
-      looks += 1;
+      answered.nodes += Number(look.nodes !== undefined);
+      answered.members += look.perPlane.filter((plane) => plane.members !== undefined).length;
+      answered.extensions += Number(look.extensions !== undefined);
       cordons.add(look.nodes ?? []);
       boots.add(look.boots);
       for (const plane of look.perPlane) {
@@ -77,7 +81,10 @@ export function createTally(planes: readonly string[]): Tally {
       if (areAllUnready && !wereAllUnready) allUnready += 1;
       wereAllUnready = areAllUnready;
       noteChange(headers, look.headers);
-      for (const { name, available } of look.extensions ?? []) unavailable.add(name, look.at, !available);
+      for (const { name } of look.extensions ?? []) extensions.add(name);
+      // An API that has left the list is unavailable too.
+      for (const name of look.extensions ? extensions : [])
+        unavailable.add(name, look.at, !look.extensions?.some((each) => each.name === name && each.available));
       if (look.metrics !== 'absent') metrics.asked += 1;
       if (look.metrics === 'failed') metrics.failed += 1;
     },
@@ -91,7 +98,7 @@ export function createTally(planes: readonly string[]): Tally {
       requestHeader: headers,
       longestUnavailableMs: unavailable.longest(),
       metrics,
-      looks,
+      answered,
     }),
   };
 }

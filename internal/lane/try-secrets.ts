@@ -31,7 +31,7 @@ const TIMEOUT_MS = 10_000;
 /** Tries each secret of a bundle wherever a node would accept it, as someone who holds only that bundle could. */
 export async function trySecrets(
   machine: Machine,
-  { tried, current }: Bundles,
+  { tried, current, targets }: Bundles,
   connections: Connections,
   now: number,
 ): Promise<SecretTrial[]> {
@@ -43,6 +43,7 @@ export async function trySecrets(
   });
   const trials: SecretTrial[] = [];
   async function attempt(target: Target, what: string, ask: () => Promise<Outcome>): Promise<void> {
+    if (!targets.includes(target)) return;
     trials.push({ target, where: `${what} on ${name}`, outcome: await ask().catch(() => 'unknown' as const) });
   }
   async function tls(port: number, ca: CertificateAndKey, credentials: CertificateAndKey): Promise<Outcome> {

@@ -21,6 +21,9 @@ export interface LaneWorld {
   metrics: number | undefined;
   configMaps: Map<string, string>;
   trail: AuditLine[];
+  paused: boolean;
+  /** Gives the lane time to pause the rotation, and waits until it is resumed. */
+  held(): Promise<void>;
   /** Resolves after the cluster has been observed this many more times. */
   looks(times?: number): Promise<void>;
   /** Logs one action, such as a reboot, in the audit trail, with one entry before `work` and one after it. */
@@ -59,6 +62,9 @@ export function aLane(
     },
     clock,
     audit: async () => [...world.trail],
+    setPaused: async (_operation, paused) => {
+      world.paused = paused;
+    },
     bundle: async () =>
       (await openBundle(Buffer.from(bundleFixture('secrets-v1.14.txt')), { path: 'secrets.yaml' })).bundle,
     power: undefined,
@@ -95,6 +101,10 @@ function aWorld(): LaneWorld & { looked(): void } {
     metrics: undefined,
     configMaps: new Map<string, string>(),
     trail: [] as AuditLine[],
+    paused: false,
+    async held() {
+      for (let turn = 0; turn < 3 || world.paused; turn += 1) await new Promise((done) => setImmediate(done));
+    },
     looks: (times = 2) =>
       new Promise<void>((done) => {
         waiting.push({ at: looked + times, done });
@@ -207,6 +217,7 @@ export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun, reboots =
       await world.effect({ stage, effect: 'apply-config', machine }, () => {
         world.trust[machine] = trust;
       });
+      await world.held();
     }
     await world.looks();
     await run.alive();

@@ -10,6 +10,9 @@ import { RIG_TOOLS } from '../talos/parts.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { terminalIn } from './terminal.ts';
 
+/** `LANE_STEPS` runs only some steps, such as `before,etcd,aggregator`. They must all pass. */
+const ONLY = process.env.LANE_STEPS;
+
 describeReal('ichor cluster verify on a single node', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   it('passes every step that one node allows, while each processor is busy', { timeout: 2_600_000 }, async () => {
     await using stack = new AsyncDisposableStack();
@@ -22,13 +25,13 @@ describeReal('ichor cluster verify on a single node', { tools: RIG_TOOLS, root: 
     }
 
     await terminalIn(directory.path, stack).run(
-      `cluster verify --yes --reports ${reports}`,
-      EXIT_CODES.incomplete.code,
+      `cluster verify --yes --reports ${reports}${ONLY ? ` --only ${ONLY}` : ''}`,
+      EXIT_CODES[ONLY ? 'ok' : 'incomplete'].code,
     );
 
     const { steps } = JSON.parse(await readFile(join(reports, 'report.json'), 'utf8'));
-    expect(steps.filter(({ outcome }) => outcome !== 'passed')).toMatchObject([
-      { id: 'machine-off', outcome: 'not-done' },
-    ]);
+    expect(steps.filter(({ outcome }) => outcome !== 'passed')).toMatchObject(
+      ONLY ? [] : [{ id: 'machine-off', outcome: 'not-done' }],
+    );
   });
 });

@@ -9,6 +9,7 @@ import { objectsOf } from '../../store/kubernetes/index.ts';
 import { type Invocation, text } from '../command.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 import { type OpenedTarget, selectionOf } from '../open-target.ts';
+import { setPaused } from './pause.ts';
 
 /**
  * The delay for each read of the audit trail from Kubernetes. The verification polls in a tight loop, which suits a
@@ -24,13 +25,14 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
     const talosconfig = await (kind === 'directory' ? store.readTalosconfig() : readFile(path, 'utf8'));
     return selectContext(parseTalosconfig(talosconfig, path), path, undefined);
   }
-  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'readProxies' | 'bundle'> = {
+  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'readProxies' | 'bundle' | 'setPaused'> = {
     kind,
     readContext,
     async readProxies() {
       const access = await store.access();
       return (api, address) => access[`${api}Proxy`] ?? proxyFromEnvironment(address, invocation.environment.env);
     },
+    setPaused: (name, paused) => setPaused(store, invocation.environment.clock, name, paused),
     bundle: async () => (await store.readBundle()).bundle,
   };
   if (target.kind === 'controller') return { ...common, ...throughController(invocation, target) };

@@ -1,5 +1,5 @@
 import type { LaneReport, StepReport } from '../../lane/model.ts';
-import { SIMULATED, WORDS } from '../../lane/report.ts';
+import { SIMULATED, wordOf } from '../../lane/report.ts';
 import type { Output } from '../output.ts';
 import { duration } from '../progress/render.ts';
 import { textTable } from '../text-table.ts';
@@ -20,13 +20,13 @@ export function createRelay(output: Pick<Output, 'say' | 'notices'>): (line: str
 
 /** The verdict, a row for each step, and where the report is. */
 export function resultText({ outcome, steps, cluster }: LaneReport, files: readonly string[]): string {
-  const counts = [...Map.groupBy(steps, (step) => WORDS[step.outcome].toLowerCase())].map(
+  const counts = [...Map.groupBy(steps, (step) => wordOf(step).toLowerCase())].map(
     ([word, { length }]) => `${length} ${length === 1 ? 'step' : 'steps'} ${word}`,
   );
   const rows = steps.map((step) => [
     step.id,
-    WORDS[step.outcome],
-    step.outcome === 'not-done' ? '-' : duration(step.tookMs),
+    wordOf(step),
+    step.outcome === 'not-done' && step.checks.length === 0 ? '-' : duration(step.tookMs),
     reasonOf(step),
   ]);
   return [

@@ -1,5 +1,10 @@
+import type { Checks } from '../checks.ts';
+import type { Hold } from '../hold.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, planesOf, rotate, rotateArgs, wasApplied } from '../rotate.ts';
+import { readUntil } from '../patience.ts';
+import { checkEnd, planesOf, type Rotated, rotate, rotateArgs } from '../rotate.ts';
+import type { Watched } from '../tally.ts';
+import { historyText } from './trust-files.ts';
 
 /** How long an extension API may be unavailable while the API servers restart in turn, in ms. */
 const UNAVAILABLE_AT_MOST_MS = 60_000;
@@ -16,36 +21,10 @@ export const aggregator: Step = {
     const { readings } = context;
     const before = await readings.extensionApis();
     const metricsBefore = await readings.nodeMetrics();
-    const { watched, ...rotated } = await rotate(context, rotateArgs(['kubernetes-aggregator']));
-    const { requestHeader } = watched;
-    const planes = planesOf(context);
-    const sawBoth = requestHeader.some((each) => each.length === 2);
-    const isMissed = !sawBoth && planes.every(({ name }) => wasApplied(rotated, 'Accepting', name));
-    if (isMissed)
-      checks.figure('both CAs in requestheader-client-ca-file', 'not observed; the audit log shows the configs');
-    checks.that(
-      'requestheader-client-ca-file held both CAs, and then one',
-      (sawBoth || isMissed) && requestHeader.at(-1)?.length === 1,
-      requestHeader.map((each) => `${each.length}`).join(' → '),
-    );
-    const last = await readings.requestHeaderCas();
-    checks.that(
-      'it holds only the new CA when the rotation completes',
-      last.length === 1 && last[0] !== requestHeader[0]?.[0],
-      last.map((each) => each.slice(0, 16)).join(', '),
-    );
-    for (const { name } of before.filter((each) => each.available)) {
-      const ms = watched.longestUnavailableMs[name] ?? 0;
-      const found = ms === 0 ? 'always available' : `longest outage: ${(ms / 1000).toFixed(0)} s`;
-      // Behind a single API server, the outage includes its restart, which is as slow as the node.
-      if (planes.length < 2) checks.figure(`the API ${name}`, found);
-      else
-        checks.that(`the API ${name} stays available while API servers restart`, ms <= UNAVAILABLE_AT_MOST_MS, found);
-      const isBack = await soon(context, async () =>
-        (await readings.extensionApis()).some((each) => each.name === name && each.available),
-      );
-      checks.that(`the API ${name} is available afterwards`, isBack, isBack ? 'yes' : 'no');
-    }
+    const rotated = await rotateAndCheckCas(context, checks);
+    const { watched } = rotated;
+    for (const { name } of before.filter((each) => each.available))
+      await checkExtension(context, checks, watched, name);
     if (before.length === 0) checks.figure('extension APIs', 'none is installed');
     if (metricsBefore === undefined) {
       checks.figure('node metrics (kubectl top nodes)', 'metrics-server is not installed');
@@ -59,20 +38,72 @@ export const aggregator: Step = {
         `${isBack ? '' : 'fewer than '}${metricsBefore} nodes`,
       );
     }
-    await checkEnd(context, checks, { ...rotated, watched });
+    await checkEnd(context, checks, rotated);
   },
 };
 
-/** How long an extension API may take to recover after the rotation, in ms. */
-const BACK_WITHIN_MS = 5 * 60_000;
+/** Runs the rotation, and reads the published CAs before it, while it is paused in Issuing, and after it. */
+async function rotateAndCheckCas(context: LaneContext, checks: Checks): Promise<Rotated> {
+  const { readings } = context;
+  const old = await readings.requestHeaderCas();
+  const isNew = (ca: string): boolean => !old.includes(ca);
+  const held: (readonly string[])[] = [];
+  let isDue = true;
+  const hold: Hold = {
+    at: ({ stage }) => isDue && stage === 'Issuing',
+    async work(_line, later) {
+      isDue = false;
+      const last = await readUntil(
+        context,
+        async () => ({
+          cas: await readings.requestHeaderCas(),
+          isLate: (await later()).some(({ stage }) => stage !== 'Issuing'),
+        }),
+        ({ cas, isLate }) => isLate || cas.some(isNew),
+      );
+      if (last && !last.isLate) held.push(last.cas);
+    },
+  };
+  const rotated = await rotate(context, rotateArgs(['kubernetes-aggregator'], 'never'), [hold]);
+  const last = await checkOnlyNewCa(context, checks, old);
+  const what = 'requestheader-client-ca-file held the old and the new CA together';
+  const both = [...held, ...rotated.watched.requestHeader].find(
+    (cas) => cas.some((ca) => !isNew(ca)) && cas.some((ca) => isNew(ca) && (last ?? cas).includes(ca)),
+  );
+  if (both) checks.that(what, true, historyText([both]));
+  else if (held.length > 0) checks.that(what, false, `${historyText(held)} while paused in Issuing`);
+  else checks.missed(what, 'it was not read between Accepting and Dropping');
+  return rotated;
+}
 
-/** Whether a reading becomes true before the deadline. One that fails is repeated. */
-async function soon({ clock, interrupted }: LaneContext, read: () => Promise<boolean>): Promise<boolean> {
-  const deadline = clock.monotonic() + BACK_WITHIN_MS;
-  for (;;) {
-    interrupted?.throwIfAborted();
-    if (await read().catch(() => false)) return true;
-    if (clock.monotonic() >= deadline) return false;
-    await clock.sleep(2_000);
-  }
+/** Checks that one CA is published for extension API servers, and that it is none of the `old` ones. Returns the list. */
+export async function checkOnlyNewCa(
+  context: LaneContext,
+  checks: Checks,
+  old: readonly string[],
+): Promise<readonly string[] | undefined> {
+  const what = 'requestheader-client-ca-file holds only the new CA when the rotation completes';
+  const last = await readUntil(context, () => context.readings.requestHeaderCas());
+  if (last === undefined) checks.missed(what, 'it could not be read');
+  else checks.that(what, last.length === 1 && !last.some((ca) => old.includes(ca)), historyText([last]));
+  return last;
+}
+
+async function checkExtension(context: LaneContext, checks: Checks, watched: Watched, name: string): Promise<void> {
+  const what = `the API ${name} stays available while API servers restart`;
+  const ms = watched.longestUnavailableMs[name];
+  const found = ms === undefined ? 'no outage seen' : `longest outage: ${(ms / 1000).toFixed(0)} s`;
+  // Behind a single API server, the outage includes its restart, which is as slow as the node.
+  if (planesOf(context).length < 2) checks.figure(`the API ${name}`, found);
+  else if (watched.answered.extensions === 0) checks.missed(what, 'the APIs could not be listed');
+  else checks.that(what, (ms ?? 0) <= UNAVAILABLE_AT_MOST_MS, found);
+  const isBack = await soon(context, async () =>
+    (await context.readings.extensionApis()).some((each) => each.name === name && each.available),
+  );
+  checks.that(`the API ${name} is available afterwards`, isBack, isBack ? 'yes' : 'no');
+}
+
+/** Whether a reading becomes true before the deadline. */
+async function soon(context: LaneContext, read: () => Promise<boolean>): Promise<boolean> {
+  return (await readUntil(context, read, Boolean)) === true;
 }

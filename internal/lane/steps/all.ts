@@ -1,15 +1,20 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { exportFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
-import { untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
-import { lastLine } from '../ichor.ts';
+import type { Hold } from '../hold.ts';
+import { type IchorEnd, lastLine } from '../ichor.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, rebootArgs, rotate, rotateArgs } from '../rotate.ts';
-import { checkRoll, checkTrustFiles } from './etcd.ts';
+import { checkEnd, rebootArgs, rotateArgs } from '../rotate.ts';
+import { isWhole } from '../snapshot.ts';
+import { checkOnlyNewCa } from './aggregator.ts';
+import { checkConfigMap } from './etcd.ts';
+import { rotateEtcd } from './etcd-samples.ts';
 import { watchOldSecrets } from './old-secrets.ts';
+import { checkRoll } from './roll.ts';
+import { checkTrustFiles } from './trust-files.ts';
 
 /** The exit code of an abort that finds no operation in progress. */
 const NONE_IN_PROGRESS = 9;
@@ -20,40 +25,43 @@ export const all: Step = {
   title: 'Rotate all secrets as after a leak, try to abort past the point of no return, and try the old secrets',
   stands: ['first list, 5', 'second list, 2', 'second list, 3'],
   disturbs:
-    'reboots every control plane twice, one at a time, restarts every kubelet and workload, and replaces all credentials',
+    'reboots every control plane two or three times, one at a time, restarts every kubelet and workload, and replaces all credentials',
   needs: ['before'],
   async run(context, checks) {
     const targets = targetsFor(context);
     if (targets !== TARGETS) checks.figure('not rotated', 'both keys, which need Talos 1.14 and Kubernetes 1.34');
     const checkOldSecrets = await watchOldSecrets(context, targets);
-    const command = targets === TARGETS ? ['cluster', 'rotate', '--all', '--yes', '--follow'] : rotateArgs(targets);
-    const rotated = await rotate(
-      context,
-      [...command, '--compromised', '--accept-mesh-interruption', ...rebootArgs(context)],
-      async (run, seen) => {
-        const { audit, clock, ichor } = context;
-        const isDropping = ({ stage, phase }: { stage: string; phase: string }) =>
-          stage === 'Dropping' && phase === 'after';
-        const line = await untilAudit({ audit, clock, seen, fits: isDropping, over: () => run.isOver() });
-        if (line === undefined) return;
+    const oldHeaders = await context.readings.requestHeaderCas();
+    let abort: IchorEnd | undefined;
+    const inDropping: Hold = {
+      at: ({ stage }) => stage === 'Dropping' && abort === undefined,
+      async work() {
         // Unlike `operation delete`, this never takes a rotation that has completed meanwhile.
-        const { code, output } = await ichor.run(['operation', 'abort', '--yes']);
-        if (code === NONE_IN_PROGRESS) checks.figure('abort in Dropping', 'not tried: the rotation completed first');
-        else checks.that('an abort in Dropping is refused', code === 4, `exit code ${code}: ${lastLine(output)}`);
+        abort = await context.ichor.run(['operation', 'abort', '--yes']);
       },
+    };
+    const rotated = await rotateEtcd(
+      context,
+      [...rotateArgs(targets, 'rolling'), '--compromised', '--accept-mesh-interruption', ...rebootArgs(context)],
+      [inDropping],
     );
+    checkAbort(checks, abort);
     checkRoll(context, checks, rotated);
     checkTrustFiles(context, checks, rotated);
     await checkEnd(context, checks, rotated);
-    const headers = await context.readings.requestHeaderCas();
-    checks.that('requestheader-client-ca-file holds one CA', headers.length === 1, `${headers.length}`);
+    await checkOnlyNewCa(context, checks, oldHeaders);
     await checkExport(context, checks);
     await checkOldSecrets(checks);
     await checkEarlierSnapshot(context, checks);
-    const value = await context.readings.readConfigMap(context.memory.configMap ?? '');
-    checks.that('the test ConfigMap is still readable', value === context.memory.configMap, value ?? 'not found');
+    await checkConfigMap(context, checks);
   },
 };
+
+function checkAbort(checks: Checks, abort: IchorEnd | undefined): void {
+  const what = 'an abort in Dropping is refused';
+  if (abort === undefined || abort.code === NONE_IN_PROGRESS) checks.missed(what, 'the rotation had ended');
+  else checks.that(what, abort.code === 4, `exit code ${abort.code}: ${lastLine(abort.output)}`);
+}
 
 function targetsFor({ machines }: LaneContext): readonly Target[] {
   const isOlder = machines.some(
@@ -79,7 +87,10 @@ async function checkEarlierSnapshot({ ichor, memory, reports }: LaneContext, che
       '--to',
       join(folder, 'db'),
     ]);
-    checks.that('ichor decrypts the earlier snapshot', code === 0, code === 0 ? 'exit code 0' : lastLine(output));
+    const bytes = await readFile(join(folder, 'db')).catch(() => Buffer.alloc(0));
+    const isSame = isWhole(bytes) && bytes.subarray(-32).toString('hex') === memory.snapshot.sha256;
+    const found = isSame ? 'intact' : 'checksum mismatch';
+    checks.that('ichor decrypts the earlier snapshot', code === 0 && isSame, code === 0 ? found : lastLine(output));
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

@@ -29,8 +29,9 @@ export const before: Step = {
     }
     memory.configMap = `ichor-lane-${clock.now().toString(36)}`;
     await readings.createConfigMap(memory.configMap, memory.configMap);
-    checks.that('a ConfigMap was written', true, `default/${memory.configMap}`);
-    memory.etcdCa = (await readings.etcdPki(plane)).trusted[0] ?? '';
+    const stored = await readings.readConfigMap(memory.configMap);
+    checks.that('a ConfigMap was written', stored === memory.configMap, `default/${memory.configMap}`);
+    memory.etcdCa = (await readings.etcdPki(plane)).trusted[0];
   },
 };
 

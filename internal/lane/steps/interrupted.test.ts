@@ -16,12 +16,14 @@ interface Behaviour {
   readonly left?: string;
 }
 
+const trusting = (...cas: string[]) => ({ cp1: cas, cp2: cas, cp3: cas });
+
 /** The first reboot of a rotation, cut at every point where a kill can land. */
 function actionsOf(world: LaneWorld): (() => unknown)[] {
   const log = (effect: string, phase: 'before' | 'after') => () =>
     world.trail.push({ operation: 'r', stage: 'Accepting', machine: 'cp1', effect, phase, outcome: 'ok' });
   return [
-    () => Object.assign(world, { cordoned: ['cp1'], trust: { ...world.trust, cp1: ['old', 'new'] } }),
+    () => Object.assign(world, { cordoned: ['cp1'], trust: trusting('old', 'new') }),
     log('reboot', 'before'),
     () => Object.assign(world.boots, { cp1: 2 }),
     log('reboot', 'after'),
@@ -57,7 +59,7 @@ function resuming(behaviour: Behaviour = {}): Script {
     },
     async 'operation abort'(_args, world) {
       if (state.isIssuing) return 4;
-      if (!keepsNewCa) world.trust.cp1 = ['old'];
+      world.trust = { ...trusting('old'), ...(keepsNewCa && { cp1: world.trust.cp1 }) };
       return abortCode;
     },
     async 'operation list'(_args, _world, run) {
@@ -90,13 +92,46 @@ describe('the `ichor cluster verify` step that kills, resumes and then aborts a 
     expect(await failures(aLane(resuming({ stallsAfter })).context)).toEqual([]);
   });
 
-  it('aborts the rotation and is skipped, if the rotation outruns the kills', async () => {
+  it('aborts the rotation and is incomplete, if the rotation outruns the kills', async () => {
     const { context, world } = aLane(resuming({ polls: 0 }));
     const checks = createChecks();
 
-    await expect(interrupted.run(context, checks)).rejects.toThrow(/before ichor was killed/);
+    await interrupted.run(context, checks);
 
+    expect(checks.unobserved.join()).toMatch(/killed twice.*never seen cordoned|never seen cordoned.*killed twice/);
     expect([checks.list.filter(({ ok }) => !ok), world.trust.cp1]).toEqual([[], ['old']]);
+  });
+
+  it('misses nothing in a correct run', async () => {
+    const checks = createChecks();
+
+    await interrupted.run(aLane(resuming()).context, checks);
+
+    expect(checks.unobserved).toEqual([]);
+  });
+
+  it.each([
+    ['never changed', async () => ['old'], 'it was never seen changed'],
+    ['cannot be read', (reads) => (reads > 3 ? Promise.reject(new Error('denied')) : ['old']), 'it could not be read'],
+  ])('does not call a ca.crt restored that %s', async (_name, read, why) => {
+    const { context } = aLane(resuming());
+    const checks = createChecks();
+    let reads = 0;
+
+    await interrupted.run(
+      { ...context, readings: { ...context.readings, etcdTrustFile: async () => read(++reads) } },
+      checks,
+    );
+
+    expect(checks.unobserved).toContain(`ca.crt of cp1 is restored (${why})`);
+  });
+
+  it('fails if the node keeps its boot ID', async () => {
+    const { context } = aLane(resuming());
+
+    expect(await failures({ ...context, readings: { ...context.readings, bootId: async () => 'same' } })).toEqual([
+      'the node rebooted once, or twice if the first request did arrive',
+    ]);
   });
 
   it('kills the controller twice if a controller runs the rotation', async () => {

@@ -3,15 +3,19 @@ import type { Checks } from '../checks.ts';
 import { hasProgress, type IchorRun, lastLine } from '../ichor.ts';
 import { type LaneContext, NotDone, type Step } from '../model.ts';
 import { checkNoneUnderWay } from '../operations.ts';
+import { readUntil } from '../patience.ts';
+import type { Machine } from '../readings.ts';
 import { checkWhole, isSent, planesOf } from '../rotate.ts';
 import type { Watched } from '../tally.ts';
 import { whileWatching } from '../watch.ts';
+import { checkOneDown } from './roll.ts';
+import { historyText } from './trust-files.ts';
 
 /**
  * The Talos CA adds a hand-off, which nobody completes without `--follow`. So the rotation stops before its point of no
  * return, however late this step acts. `--drain always` cordons a single node too, whose uncordon the step waits for.
  */
-const ROTATE = ['cluster', 'rotate', '--only', 'etcd,talos', '--yes', '--drain', 'always'];
+const ROTATE = ['cluster', 'rotate', '--only', 'etcd,talos', '--restart-policy', 'never', '--yes', '--drain', 'always'];
 
 /**
  * Kills ichor just after it records a reboot and again during the reboot, then aborts before the point of no return.
@@ -20,17 +24,24 @@ export const interrupted: Step = {
   id: 'interrupted',
   title: 'Kill ichor twice during the first reboot for a new etcd and Talos CA, then abort the rotation',
   stands: ['second list, 2'],
-  disturbs: 'reboots at least one control plane, and kills ichor with SIGKILL meanwhile',
+  disturbs: 'drains and reboots at least one control plane, and kills ichor with SIGKILL meanwhile',
   needs: ['before'],
   async run(context, checks) {
     if (context.controller !== undefined && context.controller.kill === undefined) {
       throw new NotDone('needs --kill-controller');
     }
-    const before = await trustFiles(context);
+    const before = await Promise.all(planesOf(context).map((machine) => readPlane(context, machine)));
     const { result, watched } = await whileWatching(context, () => killTwice(context, checks));
-    checkOneAtATime(checks, watched, result.machine);
-    await abandon(context, checks, before);
-    if (result.isMissed) throw new NotDone('the rotation reached its hand-off before ichor was killed twice');
+    checkOneDown(context, checks, watched);
+    checkUncordon(checks, watched, result);
+    await checkReboot(
+      context,
+      checks,
+      watched,
+      before.find(({ machine }) => machine.name === result.machine),
+    );
+    if (result.isMissed) checks.missed('ichor was killed twice', 'the rotation reached its hand-off first');
+    await abandon(context, checks, before, watched);
   },
 };
 
@@ -38,6 +49,20 @@ export const interrupted: Step = {
 interface Killed {
   readonly machine: string | undefined;
   readonly isMissed: boolean;
+  /** Whether that node was read as cordoned after a kill, and as uncordoned after the last resume. */
+  readonly wasCordoned?: boolean;
+  readonly isBack?: boolean;
+}
+
+/** A control plane before the rotation. */
+interface Plane {
+  readonly machine: Machine;
+  readonly bootId: string;
+  readonly trust: readonly string[];
+}
+
+async function readPlane({ readings }: LaneContext, machine: Machine): Promise<Plane> {
+  return { machine, bootId: await readings.bootId(machine), trust: await readings.etcdTrustFile(machine) };
 }
 
 /**
@@ -50,6 +75,9 @@ async function killTwice(context: LaneContext, checks: Checks): Promise<Killed> 
   const machine = first.line?.machine;
   checks.that('ichor recorded a reboot before the first kill', machine !== undefined, machine ?? first.said);
   if (machine === undefined) return { machine, isMissed: false };
+  const readCordon = async (): Promise<boolean> =>
+    (await context.readings.nodes()).some(({ name, cordoned }) => name === machine && cordoned);
+  const wasCordonedFirst = await readCordon().catch(() => false);
   const from = (await context.audit()).findIndex((line, index) => index >= start && isReboot(line));
   const second = await runAndKill(context, (run) =>
     entryOf(context, run, from, (line) => isSent(line, 'reboot') || line.effect === 'uncordon'),
@@ -59,18 +87,29 @@ async function killTwice(context: LaneContext, checks: Checks): Promise<Killed> 
     second.line?.machine === machine,
     second.line === undefined ? second.said : `${second.line.effect} ${second.line.machine}`,
   );
+  // A kill holds the rotation, so the cordon can be read. A single API server may have to return first.
+  const wasCordoned = wasCordonedFirst || (await readUntil(context, readCordon)) === true;
   const third = context.ichor.start(ROTATE);
+  let isBack: boolean;
   try {
     const line = await entryOf(context, third, from, ({ effect }) => effect === 'uncordon');
-    const isBack = line?.machine === machine && (await isUncordoned(context, third, machine));
-    checks.that('it resumed again and uncordoned that node', isBack, isBack ? machine : lastLine(third.output()));
+    isBack = line?.machine === machine && (await isUncordoned(context, third, machine));
+    if (!isBack) checks.that(UNCORDONED, false, lastLine(third.output()));
     // The pause also spares the other control planes their reboots, if it comes in time.
     const paused = await context.ichor.run(['operation', 'pause']);
     checks.that('the rotation can be paused', paused.code === 0, lastLine(paused.output));
   } finally {
     await stop(context, third);
   }
-  return { machine, isMissed: first.isMissed || second.isMissed };
+  return { machine, isMissed: first.isMissed || second.isMissed, wasCordoned, isBack };
+}
+
+const UNCORDONED = 'it resumed again and uncordoned that node';
+
+function checkUncordon(checks: Checks, { cordoned }: Watched, { machine = '', wasCordoned, isBack }: Killed): void {
+  if (!isBack) return;
+  if (wasCordoned || cordoned.includes(machine)) checks.that(UNCORDONED, true, machine);
+  else checks.missed(UNCORDONED, `${machine} was never seen cordoned`);
 }
 
 function isReboot({ effect, phase }: AuditLine): boolean {
@@ -133,24 +172,24 @@ async function isUncordoned({ readings, clock }: LaneContext, run: IchorRun, mac
   }
 }
 
-function checkOneAtATime(checks: Checks, watched: Watched, machine: string | undefined): void {
-  checks.that(
-    'no second control plane went down while the first was rebooting',
-    watched.silentAtOnce <= 1,
-    `${watched.silentAtOnce} at once`,
-  );
-  checks.that(
-    'the node rebooted once, or twice if the first request did arrive',
-    machine !== undefined && [1, 2].includes(watched.boots[machine] ?? 0),
-    Object.entries(watched.boots)
-      .map(([name, times]) => `${name} ${times}`)
-      .join(', ') || 'none rebooted',
-  );
+async function checkReboot(context: LaneContext, checks: Checks, { boots }: Watched, plane?: Plane): Promise<void> {
+  if (plane === undefined) return;
+  const what = 'the node rebooted once, or twice if the first request did arrive';
+  const { name } = plane.machine;
+  const now = await readUntil(context, () => context.readings.bootId(plane.machine));
+  if (now === undefined) return checks.missed(what, `no boot ID from ${name}`);
+  const times = Math.max(boots[name] ?? 0, Number(now !== plane.bootId));
+  checks.that(what, times === 1 || times === 2, `${name} ${times}`);
 }
 
 /** Aborts the paused rotation, and checks that every node is rolled back and nothing is left. */
-async function abandon(context: LaneContext, checks: Checks, before: Record<string, string>): Promise<void> {
-  const { ichor, clock } = context;
+async function abandon(
+  context: LaneContext,
+  checks: Checks,
+  before: readonly Plane[],
+  watched: Watched,
+): Promise<void> {
+  const { ichor, readings } = context;
   const aborted = await ichor.run(['operation', 'abort', '--yes']);
   checks.that('the paused rotation can be aborted', aborted.code === 0, lastLine(aborted.output));
   // There is no rollback to wait for, and the advice on an unfinished rotation follows the report.
@@ -158,28 +197,19 @@ async function abandon(context: LaneContext, checks: Checks, before: Record<stri
   await checkNoneUnderWay(context, checks);
   // The abort may have come while the next control plane was rebooting.
   await checkWhole(context, checks);
-  const deadline = clock.monotonic() + 120_000;
-  let now = await trustFiles(context);
-  while (JSON.stringify(now) !== JSON.stringify(before) && clock.monotonic() < deadline) {
-    context.interrupted?.throwIfAborted();
-    await clock.sleep(1_000);
-    now = await trustFiles(context);
-  }
-  for (const [name, trusted] of Object.entries(now)) {
-    checks.that(`ca.crt of ${name} is restored`, trusted === before[name], trusted.slice(0, 40));
+  for (const { machine, trust } of before) {
+    const what = `ca.crt of ${machine.name} is restored`;
+    const isRestored = (file: readonly string[]): boolean => file.join() === trust.join();
+    const now = await readUntil(context, () => readings.etcdTrustFile(machine), isRestored);
+    if (now === undefined) checks.missed(what, 'it could not be read');
+    else if (isRestored(now) && (watched.trustFiles[machine.name] ?? []).every(isRestored))
+      checks.missed(what, 'it was never seen changed');
+    else checks.that(what, isRestored(now), historyText([now]));
   }
   const status = await ichor.run(['cluster', 'status']);
   checks.that(
-    'the rollback is complete (no drift, no operation)',
+    'ichor reports no drift and no operation',
     status.output.includes('no drift') && status.output.includes('no operation is in progress'),
     `exit code ${status.code}`,
   );
-}
-
-async function trustFiles(context: LaneContext): Promise<Record<string, string>> {
-  const files = planesOf(context).map(async (machine) => {
-    const trusted = await context.readings.etcdTrustFile(machine).catch((error: Error) => [error.message]);
-    return [machine.name, trusted.join(', ')] as const;
-  });
-  return Object.fromEntries(await Promise.all(files));
 }

@@ -25,8 +25,19 @@ export const machineOff: Step = {
       throw error;
     });
     try {
-      checks.that(`${machine.name} is off`, await isGone(context, machine), 'its Talos API is unreachable');
-      const started = await context.ichor.run(['cluster', 'rotate', '--only', 'etcd', '--yes']);
+      const isOff = await isGone(context, machine);
+      checks.that(`${machine.name} is off`, isOff, `its Talos API ${isOff ? 'is unreachable' : 'still answers'}`);
+      // With every node running, the rotation would start and reboot them.
+      if (!isOff) return;
+      const started = await context.ichor.run([
+        'cluster',
+        'rotate',
+        '--only',
+        'etcd',
+        '--restart-policy',
+        'never',
+        '--yes',
+      ]);
       checks.that(
         'ichor refuses to start',
         started.code === 4,

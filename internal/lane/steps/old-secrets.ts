@@ -14,8 +14,14 @@ export async function watchOldSecrets(
 ): Promise<(checks: Checks) => Promise<void>> {
   async function tryEverywhere(tried: SecretsBundle, current: SecretsBundle): Promise<SecretTrial[]> {
     const trials: SecretTrial[] = [];
-    for (const machine of context.machines)
-      trials.push(...(await context.readings.trySecrets(machine, { tried, current })));
+    for (const machine of context.machines) {
+      const attempt = (): Promise<readonly SecretTrial[]> =>
+        context.readings.trySecrets(machine, { tried, current, targets });
+      const first = await attempt();
+      // A busy server may miss one deadline.
+      const second = first.some(({ outcome }) => outcome === 'unknown') ? await attempt() : [];
+      trials.push(...first.map((each, index) => (each.outcome === 'unknown' ? (second[index] ?? each) : each)));
+    }
     return trials;
   }
   const old = await context.bundle();
@@ -32,12 +38,20 @@ export async function watchOldSecrets(
         checks.figure(`${target}: unreachable or unused before, so not checked`, untried.join(', '));
       const problems = [
         ...places(after, 'works').map((where) => `the old one works at ${where}`),
-        ...places(after, 'unknown').flatMap((where) => (worked.includes(where) ? `no clear answer from ${where}` : [])),
-        ...worked.flatMap((where) => (places(control, 'works').includes(where) ? [] : `the new one fails at ${where}`)),
+        ...places(control, 'refused').flatMap((where) =>
+          worked.includes(where) ? `the new one fails at ${where}` : [],
+        ),
       ];
-      if (worked.length === 0 && problems.length === 0) continue;
+      const unclear = new Set([
+        ...places(before, 'unknown'),
+        ...worked.filter(
+          (where) => !places(after, 'refused').includes(where) || !places(control, 'works').includes(where),
+        ),
+      ]);
       const what = `${target}: the old secret no longer works, and the new one does`;
-      checks.that(what, problems.length === 0, problems.join('; ') || worked.join(', '));
+      if (problems.length > 0) checks.that(what, false, problems.join('; '));
+      else if (unclear.size > 0) checks.missed(what, `no clear answer from ${[...unclear].join(', ')}`);
+      else if (worked.length > 0) checks.that(what, true, worked.join(', '));
     }
   };
 }

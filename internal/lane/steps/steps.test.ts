@@ -8,10 +8,12 @@ import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { bundleFixture } from '../../../test/builders/bundle.ts';
 import { aCa } from '../../../test/builders/certificates.ts';
 import { aLane, type LaneWorld, rotateEtcdWell, type Script } from '../../../test/builders/lane.ts';
+import { aSnapshot } from '../../../test/builders/snapshot.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
 import { createChecks } from '../checks.ts';
 import { endpointsInTalosconfig } from '../endpoints.ts';
 import { type LaneContext, NotDone, type Step } from '../model.ts';
+import { after } from './after.ts';
 import { aggregator } from './aggregator.ts';
 import { all } from './all.ts';
 import { before } from './before.ts';
@@ -25,7 +27,14 @@ async function failures(step: Step, context: LaneContext): Promise<string[]> {
   const checks = createChecks();
   await step.run(context, checks);
   assert.ok(checks.list.length > 0, 'a step without checks proves nothing');
-  return checks.list.filter((check) => !check.ok).map((check) => check.what);
+  return [...checks.list.filter((check) => !check.ok).map((check) => check.what), ...checks.unobserved];
+}
+
+/** Runs a step and returns its failed checks, and those that it missed. */
+async function verdicts(step: Step, context: LaneContext) {
+  const checks = createChecks();
+  await step.run(context, checks);
+  return { failed: checks.list.filter(({ ok }) => !ok).map(({ what }) => what), missed: checks.unobserved };
 }
 
 /** A temporary folder with the bundle that a step reads. */
@@ -66,24 +75,6 @@ describe('the `ichor cluster verify` step that rotates the etcd CA', () => {
 
     assert.deepEqual(await outcome('needed'), [0, 'cp1, cp2, cp3']);
     assert.deepEqual(await outcome('always'), [3, undefined]);
-  });
-
-  it.each([
-    ['passes', ['Accepting', 'Issuing', 'Dropping'], 0],
-    ['fails if the audit log lacks a stage', ['Accepting', 'Dropping'], 3],
-  ])('%s, when the whole rotation falls between two polls', async (_name, stages, failed) => {
-    const { context } = aLane(async (_args, world) => {
-      for (const machine of ['cp1', 'cp2', 'cp3']) {
-        const entry = { operation: 'r', machine, phase: 'after', outcome: 'ok' } as const;
-        for (const stage of stages) world.trail.push({ ...entry, stage, effect: 'apply-config' });
-        for (const stage of ['Accepting', 'Dropping']) world.trail.push({ ...entry, stage, effect: 'reboot' });
-        world.trust[machine] = ['new'];
-        world.boots[machine] = 3;
-      }
-      return 0;
-    });
-
-    assert.equal((await failures(etcd, context)).length, failed);
   });
 
   const wrong: readonly [string, (world: LaneWorld) => void, RegExp][] = [
@@ -211,7 +202,7 @@ describe('the `ichor cluster verify` steps before and after the etcd CA rotation
 
     for (const expected of [
       'etcdrootsecret of cp1 holds one CA, which is not the old one',
-      'the new CA signed the certificate that etcd on cp1 serves',
+      'the new CA signed the certificate that Talos gives etcd on cp1',
       'the test ConfigMap is still readable',
       'the current bundle decrypts the earlier snapshot',
     ]) {
@@ -258,23 +249,56 @@ describe('the `ichor cluster verify` step that rotates the aggregator CA', () =>
     );
   });
 
-  it('takes the audit log for both CAs if no poll saw them together', async () => {
-    const { context } = aLane(async (_args, world) => {
-      for (const machine of ['cp1', 'cp2', 'cp3'])
-        await world.effect({ stage: 'Accepting', effect: 'apply-config', machine });
+  /** A rotation that publishes these CAs in Accepting, and goes on at once unless it is paused. */
+  function publishing(cas, heeds = true): Script {
+    return async (_args, world) => {
+      world.requestHeader = cas;
+      await world.effect({ stage: 'Issuing', effect: 'apply-config', machine: 'cp1' });
+      if (heeds) await world.held();
       world.requestHeader = ['front-new'];
+      await world.effect({ stage: 'Dropping', effect: 'apply-config', machine: 'cp1' });
       return 0;
-    });
+    };
+  }
+  const BOTH = 'requestheader-client-ca-file held the old and the new CA together';
 
-    assert.deepEqual(await failures(aggregator, context), []);
+  it.each([
+    [['front-old', 'front-new'], []],
+    [['front-old'], [BOTH]],
+    [['front-new'], [BOTH]],
+    [['front-old', 'another'], [BOTH]],
+  ])('judges the CAs %j, which it reads while the rotation is paused', async (cas, failed) => {
+    assert.deepEqual(await verdicts(aggregator, aLane(publishing(cas)).context), { failed, missed: [] });
+  });
+
+  it('is incomplete if it never saw both CAs, whatever the audit log says', async () => {
+    const { failed, missed } = await verdicts(aggregator, aLane(publishing(['front-old'], false)).context);
+
+    assert.deepEqual(failed, []);
+    assert.match(missed.join(), /together/);
   });
 
   it('fails if the old aggregator CA was never replaced', async () => {
-    const { context } = aLane(async () => 0);
+    assert.deepEqual((await verdicts(aggregator, aLane(async () => 0).context)).failed, [
+      'requestheader-client-ca-file holds only the new CA when the rotation completes',
+    ]);
+  });
+
+  it.each([
+    ['is unavailable', [{ name: 'metrics', available: false }]],
+    ['is not listed', []],
+  ])('fails if an extension API %s for minutes', async (_name, during) => {
+    const { context, world } = aLane(async (args, _world, run) => {
+      const { extensions } = world;
+      world.extensions = during;
+      await world.looks(200);
+      world.extensions = extensions;
+      return rotateFront()(args, world, run);
+    });
+    world.extensions = [{ name: 'metrics', available: true, message: '' }];
 
     assert.deepEqual(await failures(aggregator, context), [
-      'requestheader-client-ca-file held both CAs, and then one',
-      'it holds only the new CA when the rotation completes',
+      'the API metrics stays available while API servers restart',
     ]);
   });
 });
@@ -307,7 +331,66 @@ describe('the "hand-off" step of `ichor cluster verify`', () => {
   });
 });
 
+it('fails the hand-off step if ichor reports success and the old CAs still work', async () => {
+  const { context } = aLane(async (_args, _world, run) => {
+    run.print('Hand-off complete');
+    return 0;
+  });
+  const trySecrets = async (_machine, { targets }) =>
+    targets.map((target) => ({ target, where: 'cp1', outcome: 'works' }));
+
+  const { failed } = await verdicts(handOff, { ...context, readings: { ...context.readings, trySecrets } });
+
+  assert.deepEqual(
+    failed.map((what) => what.split(':')[0]),
+    ['talos', 'kubernetes'],
+  );
+});
+
+it.each([
+  [etcd, 'never', /^(?!.*workload)/],
+  [aggregator, 'never', /^(?!.*workload)/],
+  [handOff, 'needed', /restarts the workloads that use the Kubernetes API/],
+  [all, 'rolling', /restarts every kubelet and workload/],
+])('names the restart policy of step %#, as its prompt describes it', async (step, policy, prompt) => {
+  const commands = [];
+  const { context } = aLane(async (args) => commands.push(args.join(' ')));
+
+  await step.run(context, createChecks());
+
+  assert.ok(commands[0].includes(`--restart-policy ${policy}`), commands[0]);
+  assert.match(step.disturbs, prompt);
+});
+
+it('deletes nothing if no test ConfigMap was written', async () => {
+  const { context } = aLane(async () => 0);
+  const readings = { ...context.readings, deleteConfigMap: () => assert.fail('deleted') };
+
+  await assert.rejects(after.run({ ...context, readings }, createChecks()), NotDone);
+});
+
+it('fails the first step if a Node is gone, or the ConfigMap was not stored', async () => {
+  await using folder = await aFolder();
+  const { context } = aLane(async () => 0, { reports: folder.path });
+  const nodes = async () => (await context.readings.nodes()).slice(1);
+  const readings = { ...context.readings, nodes, createConfigMap: async () => undefined };
+
+  assert.match(
+    (await failures(before, { ...context, readings })).join(),
+    /^every Node is Ready.*,a ConfigMap was written$/,
+  );
+});
+
 describe('the `ichor cluster verify` step that powers off a control plane', () => {
+  const powerOf = ({ world }) => ({ off: async (name) => world.silent.push(name), on: async () => world.silent.pop() });
+
+  it('starts no rotation if the node still runs', async () => {
+    const { context } = aLane(() => assert.fail('ichor ran'));
+    const power = { off: async () => undefined, on: async () => undefined };
+
+    assert.deepEqual(await failures(machineOff, { ...context, power }), ['cp3 is off']);
+  });
+
   const refuse: Script = async (args, _world, run) => {
     run.print(args[0] === 'cluster' ? 'error: cp3 does not answer' : listOf('Completed'));
     return args[0] === 'cluster' ? 4 : 0;
@@ -327,15 +410,14 @@ describe('the `ichor cluster verify` step that powers off a control plane', () =
   });
 
   it('fails if only a notice names the node, and the error has another cause', async () => {
-    const { context } = aLane(async (args, world, run) => {
+    const lane = aLane(async (args, world, run) => {
       if (args[0] !== 'cluster') return await refuse(args, world, run);
       run.print('waiting for the Talos API of cp3...');
       run.print('error: the bundle is out of date');
       return 4;
     });
-    const power = { off: async () => undefined, on: async () => undefined };
 
-    const found = await failures(machineOff, { ...context, power });
+    const found = await failures(machineOff, { ...lane.context, power: powerOf(lane) });
 
     assert.ok(found.includes('the error names the node'), found.join('\n'));
   });
@@ -359,14 +441,13 @@ describe('the `ichor cluster verify` step that powers off a control plane', () =
 
   for (const phase of ['Pending', 'InProgress', 'Paused']) {
     it(`fails if the refused rotation leaves an operation behind in phase ${phase}`, async () => {
-      const { context } = aLane(async (args, world, run) => {
+      const lane = aLane(async (args, world, run) => {
         if (args[0] === 'cluster') return await refuse(args, world, run);
         run.print(listOf(phase));
         return 0;
       });
-      const power = { off: async () => undefined, on: async () => undefined };
 
-      const found = await failures(machineOff, { ...context, power });
+      const found = await failures(machineOff, { ...lane.context, power: powerOf(lane) });
 
       assert.ok(found.includes('no operation is left'), found.join('\n'));
     });
@@ -383,19 +464,26 @@ describe('the `ichor cluster verify` check that a rotation revoked an old secret
   /** Runs the check, given how a server answers the old secret before and after the rotation, and the new secret. */
   async function found(...outcomes) {
     const { context, world } = aLane(rotateEtcd);
-    const trySecrets = async () => [{ target: 'etcd', where: 'etcd on cp1', outcome: outcomes.shift() }];
+    // An unclear answer is asked for again.
+    const answers = outcomes.flatMap((each) => (each === 'unknown' ? [each, each] : each.split(', ')));
+    const trySecrets = async () => [{ target: 'etcd', where: 'etcd on cp1', outcome: answers.shift() }];
     const lane = { ...context, machines: world.machines.slice(0, 1), readings: { ...context.readings, trySecrets } };
     const checks = createChecks();
     await (await watchOldSecrets(lane, ['etcd']))(checks);
-    return [...checks.list.map((each) => `${each.ok} ${each.found}`), ...Object.keys(checks.figures)];
+    return [
+      ...checks.list.map((each) => `${each.ok} ${each.found}`),
+      ...checks.unobserved.map((text) => `missed ${text.split('does ')[1]}`),
+    ];
   }
 
   it.each([
     ['works', 'refused', 'works', 'true etcd on cp1'],
     ['works', 'works', 'works', 'false the old one works at etcd on cp1'],
-    ['works', 'unknown', 'works', 'false no clear answer from etcd on cp1'],
+    ['works', 'unknown', 'works', 'missed (no clear answer from etcd on cp1)'],
+    ['works', 'unknown, refused', 'works', 'true etcd on cp1'],
+    ['works', 'refused', 'unknown', 'missed (no clear answer from etcd on cp1)'],
     ['works', 'refused', 'refused', 'false the new one fails at etcd on cp1'],
-    ['unknown', 'unknown', 'unknown', 'etcd: unreachable or unused before, so not checked'],
+    ['unknown', 'unknown', 'unknown', 'missed (no clear answer from etcd on cp1)'],
   ])(
     'passes only if the old secret stops working and the new one works (old before: %s, old after: %s, new: %s)',
     async (before, after, control, expected) => {
@@ -406,10 +494,16 @@ describe('the `ichor cluster verify` check that a rotation revoked an old secret
 
 describe('the "all" step of `ichor cluster verify`', () => {
   it.each([
-    ['is refused', 4, []],
-    ['comes after the rotation has completed', 9, []],
-    ['is accepted', 0, ['an abort in Dropping is refused']],
-  ])('judges an abort past the point of no return that %s', async (_name, code, failed) => {
+    ['an abort in Dropping that is refused', {}, []],
+    ['an abort that comes too late', { code: 9 }, ['an abort in Dropping is refused (the rotation had ended)']],
+    ['an abort in Dropping that is accepted', { code: 0 }, ['an abort in Dropping is refused']],
+    ['a decryption that gives other data', { database: 'other' }, ['ichor decrypts the earlier snapshot']],
+    [
+      'an aggregator CA that stays',
+      { front: 'front-old' },
+      ['requestheader-client-ca-file holds only the new CA when the rotation completes'],
+    ],
+  ])('judges %s', async (_name, { code = 4, database = 'the database', front = 'front-new' }, failed) => {
     await using folder = await aFolder();
     const deletions: string[] = [];
     const { context, world } = aLane(
@@ -419,12 +513,13 @@ describe('the "all" step of `ichor cluster verify`', () => {
           deletions.push(world.trail.at(-1)?.stage ?? '');
           return code;
         }
-        if (command === 'etcd backup') return 0;
+        if (command === 'etcd backup') return writeFile(args.at(-1), aSnapshot(database)).then(() => 0);
         if (command === 'cluster bundle-export') {
           run.print(Buffer.from(bundleFixture('secrets-v1.14.txt')).toString());
           return 0;
         }
         await rotateEtcdWell(world, run);
+        world.requestHeader = [front];
         return 0;
       },
       { reports: folder.path },
