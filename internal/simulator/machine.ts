@@ -19,6 +19,8 @@ export interface Running {
 
 /** The kubelet, with the CAs that it loaded at startup and the certificates that it presents. */
 export interface Kubelet extends Running {
+  /** Whether Talos is about to start it. A kubelet that neither runs nor starts is dead. */
+  isStarting?: boolean;
   trust: readonly Fingerprint[];
   /** The CA of the kubelet's client certificate, which survives reboots. Undefined while one is being requested. */
   clientIssuer: Fingerprint | undefined;

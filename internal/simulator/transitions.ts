@@ -205,7 +205,9 @@ export function restartKubelet(world: World, machine: SimMachine): void {
   kubelet.hasPodStatus = false;
   kubelet.isRunning = false;
   kubelet.readyAt = Number.POSITIVE_INFINITY;
+  kubelet.isStarting = true;
   later(world, machine, world.timing.kubeletStart, () => {
+    kubelet.isStarting = false;
     if (kubelet.isRunning || machine.stoppedByConfig === 'kubelet') return;
     kubelet.instance += 1;
     kubelet.startedAt = world.clock.now();
@@ -260,13 +262,20 @@ export function servingIssuer(plane: SimMachine): Fingerprint {
   return plane.taken.kubernetes?.issuing.fingerprint ?? ('' as Fingerprint);
 }
 
-/** Restarts all three static pods, once the kubelet notices that their files changed (within 20 s). */
+/**
+ * Restarts all three static pods, once the kubelet notices that their files changed (within 20 s). While it is dead,
+ * the old pods keep running.
+ */
 export function restartStaticPods(world: World, machine: SimMachine): void {
   const { plane } = machine;
   if (plane === undefined || plane.podsDue) return;
   plane.podsDue = true;
   later(world, machine, world.timing.staticPodPoll, () => {
     plane.podsDue = false;
+    if (!machine.kubelet.isRunning && !machine.kubelet.isStarting) {
+      restartStaticPods(world, machine);
+      return;
+    }
     stopPods(machine);
     endpointsChanged(world, machine);
     world.trace(`${machine.name} static pods stopped`);
