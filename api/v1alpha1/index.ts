@@ -53,6 +53,7 @@ export {
   abandonableAt,
   adoptsTargets,
   caTargetsOf,
+  isBeingAborted,
   isRepair,
   operationAbandonable,
   type RolloutStatus,

@@ -108,6 +108,11 @@ export function operationAbandonable(
   return { abandonable: true, why: 'join secrets stay as they were unless a node has kept a new one' };
 }
 
+/** Whether a stored operation is being rolled back. One that was deleted too late continues instead. */
+export function isBeingAborted(operation: TalosOperation): boolean {
+  return operation.metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
+}
+
 /** Whether an operation that replaces these targets can be aborted in this stage. A repair replaces none. */
 export function abandonableAt(stage: OperationStage, targets: readonly Target[]): Abandonable {
   if (!OPERATION_STAGES.includes(stage)) return { abandonable: false, why: 'only a later release knows its stage' };

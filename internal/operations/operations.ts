@@ -3,8 +3,8 @@ import {
   API_VERSION,
   type CaTarget,
   type CommandText,
+  isBeingAborted,
   type OperationSpec,
-  operationAbandonable,
   pendingStatus,
   resumeArgs,
   type TalosOperation,
@@ -158,9 +158,7 @@ export function resumeCommand(
 
 /** The command that continues an operation, or its abort. */
 export function continueCommand(operation: TalosOperation): string {
-  const { name, deletionTimestamp } = operation.metadata;
-  const isAborting = deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
-  return isAborting ? `ichor operation abort ${name}` : resumeCommand(operation);
+  return isBeingAborted(operation) ? `ichor operation abort ${operation.metadata.name}` : resumeCommand(operation);
 }
 
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */

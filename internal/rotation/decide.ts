@@ -8,7 +8,7 @@ import { withdrawApprovals } from './membership/approvals.ts';
 import { withExcludedWorkers } from './membership/excluded-workers.ts';
 import { awaitReplacement, retire } from './membership/retire.ts';
 import type { Observation } from './observation.ts';
-import { abandonableNow, caughtUp } from './position.ts';
+import { caughtUp, isAborting } from './position.ts';
 import { quiescence } from './quiescence.ts';
 import { rebooting } from './reboot/rebooting.ts';
 import { replaceBundle, runStage } from './stages.ts';
@@ -41,10 +41,10 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
   const next = firstOf(RULES, context) ?? runStage(context, stage);
-  const isAborting = observation.operation.metadata.deletionTimestamp && abandonableNow(context).abandonable;
-  const released = withNodeReleased(context, yieldToUpgrades(context, next), isAborting ? 'abort' : undefined);
+  const aborts = isAborting(context);
+  const released = withNodeReleased(context, yieldToUpgrades(context, next), aborts ? 'abort' : undefined);
   // A graceful stop needs a working kubelet, which a broken control plane may lack.
-  const decision = isAborting && brokenPlane(context) ? released : withStopFirst(context, released);
+  const decision = aborts && brokenPlane(context) ? released : withStopFirst(context, released);
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 

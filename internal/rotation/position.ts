@@ -67,6 +67,11 @@ export function abandonableNow(context: Context): Abandonable & { readonly stage
   return { ...operationAbandonable({ spec, status: { ...status, stage } }, targets), stage };
 }
 
+/** Whether the operation is being rolled back, judged by the nodes. */
+export function isAborting(context: Context): boolean {
+  return context.observation.operation.metadata.deletionTimestamp !== undefined && abandonableNow(context).abandonable;
+}
+
 /**
  * Moves an outdated status to the stage that most control planes have reached. If only a minority is ahead, it may
  * have been edited by hand, so the stored stage is verified again. No rollout moves such a node back.

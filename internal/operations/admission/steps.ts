@@ -1,5 +1,6 @@
 import {
   type CaTarget,
+  isBeingAborted,
   type KeptOptions,
   operationAbandonable,
   type Remedy,
@@ -62,7 +63,7 @@ export function toReplaceExpired(description: string, targets: readonly CaTarget
 export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperation): AdvisedStep {
   const { metadata, spec } = operation;
   const { name } = metadata;
-  if (metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable) {
+  if (isBeingAborted(operation)) {
     const advice: Remedy =
       store.directory === undefined
         ? { action: 'wait', description: `Wait for the controller to abort operation ${name}.` }

@@ -2,7 +2,7 @@ import {
   adviceFor,
   HANDOFF_ANNOTATION,
   handoffToken,
-  operationAbandonable,
+  isBeingAborted,
   type Remedy,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
@@ -47,7 +47,7 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
   const { metadata, spec, status } = operation;
   const { reason, message, remedies = [] } = status;
   const stored = { reason, message, remedies, advice: adviceFor(reason) };
-  const isAbandoning = metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
+  const isAbandoning = isBeingAborted(operation);
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
   if (status.phase === 'Pending' && isRefused(operation)) return { ...stored, state: 'Refused' };
   if (status.phase === 'Pending' && remedies.length > 0) return { ...stored, state: 'Queued' };

@@ -3,14 +3,9 @@ import { holdsNewCas, holdsNewKeys, isUnhealthy } from '../broken.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
 import { MANUAL_ROLLBACK } from '../keys/targets.ts';
 import { someNames } from '../names.ts';
-import { abandonableNow } from '../position.ts';
+import { isAborting } from '../position.ts';
 import { isServing } from '../restart.ts';
 import { run } from './remedy.ts';
-
-/** Whether the operation is being rolled back. */
-export function isAborting(context: Context): boolean {
-  return context.observation.operation.metadata.deletionTimestamp !== undefined && abandonableNow(context).abandonable;
-}
 
 /**
  * The remedy for an abort that no API server answers. Ichor can then neither list the nodes nor hold its Lease, so the

@@ -2,9 +2,8 @@ import type { Remedy } from '../../../api/v1alpha1/index.ts';
 import { keyFamily } from '../../../pkg/pki/index.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
 import type { MachineObservation } from '../observation.ts';
-import { abandonableNow } from '../position.ts';
+import { abandonableNow, isAborting } from '../position.ts';
 import { fix } from './remedy.ts';
-import { isAborting } from './rollback.ts';
 
 /** Whether a node would come back from a reboot without a Talos API. */
 export function wouldLoseTalosApi(context: Context, node: MachineObservation): boolean {
