@@ -3,7 +3,7 @@ import { messageOf } from '../../pkg/errors/index.ts';
 import { withProxyAdvice } from '../../pkg/net/index.ts';
 import { reportsFailureOf } from '../engine/failures.ts';
 import { reportedRemedies } from '../engine/report/remedies.ts';
-import { type Explanation, explain } from '../rotation/ca/explain.ts';
+import { type Explanation, explain, NOTHING_TO_DO } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
@@ -14,6 +14,7 @@ import { explainedText, hasCause } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
+import { componentsDuring } from './status/components.ts';
 import { operationStanding } from './status/progress.ts';
 import { assessCluster } from './status/read-assessment.ts';
 
@@ -55,6 +56,24 @@ function withRouteFirst(explanation: Explanation, { machinesIncomplete }: Observ
 }
 
 /**
+ * Puts first a fault of etcd or an API server that no restart explains, as the status reports it. The engine may be
+ * waiting for something else, and blocks only later.
+ */
+function withFaultFirst(explanation: Explanation, observation: Observation): Explanation {
+  if (explanation.state === 'blocked') return explanation;
+  const { etcd = [], notReady, silentApiServers = [] } = componentsDuring(observation, observation.operation);
+  const servers = [...notReady, ...silentApiServers];
+  const faults = [
+    ...etcd.map(({ message }) => message),
+    ...servers.map(({ name }) => `kube-apiserver on ${name} is not ready`),
+  ];
+  if (faults.length === 0) return explanation;
+  const own = explanation.advice === NOTHING_TO_DO ? '' : ` ${explanation.advice}`;
+  const advice = `${faults.join('. ')}. No restart explains that, so read its log with talosctl logs.${own}`;
+  return { ...explanation, advice };
+}
+
+/**
  * Reports "blocked" where the engine would wait or retry, if the stored status is already blocked on that problem. A
  * new process would retry first, but the status shows that retrying has not helped.
  */
@@ -87,7 +106,7 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
     const own = reportedRemedies(decision, observation);
     const remedies = own && (await withStoreFirst(own, live));
     const reported = { ...decision, ...explainedText(decision, observation, own) };
-    const explanation = explain(operation, reported, remedies);
+    const explanation = withFaultFirst(explain(operation, reported, remedies), observation);
     const isLost = remedies === undefined && hasCause(reported) && isOutOfReach(observation);
     return { explanation: isLost ? withRouteFirst(explanation, observation) : explanation, source: { looked: 'now' } };
   } catch (error) {

@@ -1,10 +1,16 @@
-import { type Assessment, CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type Assessment,
+  CA_TARGETS,
+  type CaTarget,
+  isBeingAborted,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { keyTypeName } from '../../../pkg/pki/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { leftWorkloads } from '../../rotation/workloads/left.ts';
+import { leftToOwners } from '../../rotation/workloads/left.ts';
 import { type StaleWorkloads, staleWorkloadsOf } from '../../rotation/workloads/listed.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
@@ -103,9 +109,9 @@ async function currentStaleWorkloads(
   judged: readonly TalosOperation[],
 ): Promise<StaleWorkloads | undefined> {
   const latest = [underWay, ...judged].find((each) => each?.status.caRotation.targets.includes('kubernetes'));
-  if (latest === undefined) return undefined;
+  if (latest === undefined || isBeingAborted(latest)) return undefined;
   const live = latest === underWay ? (await view.observe(latest)).kubernetes.stalePods : undefined;
-  return staleWorkloadsOf(latest, live?.known ? leftWorkloads(latest.spec, live.value) : undefined);
+  return staleWorkloadsOf(latest, live?.known ? leftToOwners(latest, live.value) : undefined);
 }
 
 /** One CA of the bundle. */

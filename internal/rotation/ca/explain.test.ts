@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { ago, anObservation, anOperation, type ObservationOptions } from '../../../test/builders/rotation.ts';
+import { ago, anObservation, anOperation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
 import { decide } from '../decide.ts';
 import { explain, wordsFor } from './explain.ts';
 
@@ -117,6 +117,13 @@ describe('explain, which tells the user the state of a CA rotation,', () => {
   it.each<[string, ObservationOptions]>([
     ['during the rollback', {}],
     ['once the record is gone', { store: { material: undefined } }],
+    [
+      'while it waits for a restart',
+      {
+        except: { cp1: { apiServer: 'refused' } },
+        status: { applied: [wasTold('cp1', 'Accepting', { appliedAt: ago(5) })] },
+      },
+    ],
   ])('lists no next stages for an abort, %s', (_when, options) => {
     const observation = anObservation({ deleted: true, ...options });
 

@@ -1,6 +1,7 @@
 import {
   adviceText,
   isAtLeast,
+  isBeingAborted,
   isCaTarget,
   type OperationStage,
   type OperationStatus,
@@ -44,7 +45,7 @@ export interface Explanation {
 /** A result of `decide`, with the words of `explainedText`. */
 type Reported = Decision & Pick<OperationStatus, 'subject'>;
 
-const NOTHING_TO_DO = 'Nothing. This is a normal step.';
+export const NOTHING_TO_DO = 'Nothing. This is a normal step.';
 
 /** Explains an operation from the result of `decide`, or from its stored status alone if no result is given. */
 export function explain(operation: TalosOperation, decision?: Reported, found: readonly Remedy[] = []): Explanation {
@@ -66,7 +67,7 @@ export function explain(operation: TalosOperation, decision?: Reported, found: r
     ...(since === undefined ? {} : { since }),
     ...(decision?.kind === 'act' ? { effect: wordsFor(decision.effect) } : {}),
     ...(decision !== undefined && 'recheckAfterMs' in decision ? { recheckAfterMs: decision.recheckAfterMs } : {}),
-    next: reason === 'Abandoning' || reason === 'Reverting' ? [] : nextOf(operation),
+    next: isBeingAborted(operation) || reason === 'Abandoning' || reason === 'Reverting' ? [] : nextOf(operation),
     history: status.history,
   };
 }

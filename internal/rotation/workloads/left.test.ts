@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { leftWorkloads } from './left.ts';
+import { anOperation } from '../../../test/builders/rotation.ts';
+import { leftToOwners, leftWorkloads } from './left.ts';
 
 it.each([
   ['System', {}, false],
@@ -15,4 +16,25 @@ it.each([
   const web = { owner: 'shop/Deployment/web', pods: 1, restartable: true, usesApi: false, ...facts };
 
   expect(leftWorkloads({ restartWorkloads: policy }, [web]).owners).toEqual(isListed ? [web.owner] : []);
+});
+
+it.each([
+  ['System', 'Accepting', {}, ['held', 'web']],
+  ['Needed', 'Accepting', {}, ['held']],
+  ['Rolling', 'Issuing', {}, ['held']],
+  ['Wait', 'Accepting', {}, ['coredns', 'held', 'web']],
+  ['Never', 'Accepting', {}, ['coredns', 'held', 'web']],
+  ['Needed', 'Finalizing', {}, ['coredns', 'held', 'web']],
+  ['Needed', 'Accepting', { phase: 'Paused', reason: 'RestartingWorkloads' }, ['coredns', 'held', 'web']],
+])('leaves to the owner only what Ichor will not restart (%s in %s, %j)', (policy, stage, more, expected) => {
+  const { spec, status, metadata } = anOperation({ stage });
+  const operation = { metadata, spec: { ...spec, restartWorkloads: policy }, status: { ...status, ...more } };
+  const stale = [{ owner: 'coredns', system: 'dns' }, { owner: 'held', heldBy: 'its budget' }, { owner: 'web' }];
+
+  const { owners } = leftToOwners(
+    operation,
+    stale.map((each) => ({ pods: 1, restartable: true, ...each })),
+  );
+
+  expect(owners).toEqual(expected);
 });

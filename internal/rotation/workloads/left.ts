@@ -1,4 +1,10 @@
-import type { CaRotationStatus, OperationSpec } from '../../../api/v1alpha1/index.ts';
+import {
+  type CaRotationStatus,
+  isAtLeast,
+  type OperationSpec,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
+import { isBlocked } from '../queue.ts';
 import type { StaleWorkload } from './model.ts';
 import { isUnaffected, verdictOf } from './verdict.ts';
 
@@ -17,6 +23,17 @@ export function leftWorkloads(spec: OperationSpec, stale: readonly StaleWorkload
     return procedure || isSkipped ? { owner, reason, ...(procedure && { procedure }) } : [];
   });
   return { total: all.length, owners: named.map(({ owner }) => owner), ...(details.length > 0 && { details }) };
+}
+
+/**
+ * The same during a rotation, without the workloads that Ichor has yet to restart. It restarts none after Issuing, and
+ * blocks on a restart only when the others are done.
+ */
+export function leftToOwners({ spec, status }: TalosOperation, stale: readonly StaleWorkload[]): LeftWorkloads {
+  const isOver =
+    isAtLeast(status.stage, 'Dropping') || (isBlocked({ status }) && status.reason === 'RestartingWorkloads');
+  const isIchors = (each: StaleWorkload): boolean => verdictOf(spec, each).verdict === 'restart' && !each.heldBy;
+  return leftWorkloads(spec, isOver ? stale : stale.filter((each) => !isIchors(each)));
 }
 
 /** Whether the policy waits for this workload's restart, so that its owner needs the step even if it is unaffected. */
