@@ -24,7 +24,7 @@ export const Applied = z.strictObject({
   kubeletStartedAt: Timestamp.optional(),
   /** Ichor requested a kubelet restart after this apply. */
   kubeletRestarted: z.boolean().optional(),
-  /** The node was two stages behind the rotation, so its etcd has outdated CAs until the node reboots. */
+  /** The node came back with secrets that the cluster had left. Its etcd keeps such CAs until the node reboots. */
   leftBehind: z.boolean().optional(),
   /**
    * The digest of the node's previous config, for an apply that changes no CA. While the node's config still has this

@@ -50,7 +50,7 @@ describe('an abort', () => {
   });
 
   it('waits a limited time for the last node to recover, and then advises its reboot', () => {
-    const applied = [wasTold('cp1', 'Pending', { leftBehind: true })];
+    const applied = [wasTold('cp1', 'Pending')];
     const observation = aborting({ stands: 'Before', except: { cp1: NO_ETCD }, status: { applied } });
 
     expect(decide(observation)).toMatchObject({ kind: 'wait', reason: 'Reverting' });

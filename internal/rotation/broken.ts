@@ -88,10 +88,10 @@ function isRecent(context: Context, time: string): boolean {
   return settledSince(context, time) < context.settings.graceMs;
 }
 
-/** The nodes that the abort found broken and rolled back, and that are still unhealthy. */
+/** The nodes that the abort has rolled back, and that are unhealthy. */
 export function unrecovered(context: Context): KnownMachine[] {
-  const repaired = context.status.applied.filter(({ stage, leftBehind }) => stage === 'Pending' && leftBehind);
+  const rolledBack = context.status.applied.filter(({ stage }) => stage === 'Pending');
   return context.observation.machines
     .filter(isKnown)
-    .filter((node) => repaired.some(({ machine }) => machine === node.name) && isUnhealthy(node));
+    .filter((node) => rolledBack.some(({ machine }) => machine === node.name) && isUnhealthy(node));
 }

@@ -10,6 +10,7 @@ import {
   type Wait,
   waitFor,
 } from './decision.ts';
+import { mayAdviseReboot } from './reboot/quorum.ts';
 
 /** The faults that may pass by themselves. Any other blocks at once. */
 const PASSES: ReadonlySet<Reason> = new Set<Reason>([
@@ -100,7 +101,10 @@ function withLikelyCause(context: Context, blocker: Blocker): Blocker {
     .filter(isKnown)
     .find((machine) => isTwoStagesBehind(context, machine));
   if (left === undefined || !MADE_UNWELL.has(blocker.reason) || blocker.machines?.includes(left.name)) return blocker;
-  const hint = `${left.name} is back on old CAs and may be the cause: copy the CAs from another control plane into its config and reboot it (etcd may be without quorum until it is back)`;
+  const cure = mayAdviseReboot(context, left, true)
+    ? ': copy the CAs from another control plane into its config and reboot it (etcd may be without quorum until it is back)'
+    : '';
+  const hint = `${left.name} is back on old CAs and may be the cause${cure}`;
   return { ...blocker, message: `${blocker.message}; ${hint}` };
 }
 

@@ -169,7 +169,7 @@ function impactOf(changes: readonly Change[]): Impact {
     restartsApiServer: changes.some((change) => change.restartsApiServer),
     restartsKubelet: changes.some((change) => change.restartsKubelet),
     changesCas: changes.some((change) => change.changesCas),
-    isCutOff: changes.some((change) => change.isCutOff),
+    isLeftBehind: changes.some((change) => change.isLeftBehind),
   };
 }
 
@@ -194,7 +194,7 @@ export function remember(
     ...(kubelet.startedAt !== undefined && impact.restartsKubelet
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),
-    ...(impact.isCutOff || startedTooEarly(context, machine) ? { leftBehind: true } : {}),
+    ...(impact.isLeftBehind || startedTooEarly(context, machine) ? { leftBehind: true } : {}),
     // Record the config digest, which later shows whether the apply happened. A rotation of only CAs needs none,
     // because it always resends a lost change. Other changes may be withdrawn, and the node is then verified as it is.
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),

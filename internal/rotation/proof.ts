@@ -35,7 +35,9 @@ export function hasRebooted(context: Context, machine: KnownMachine): boolean {
 
 /** Whether the node came back two stages behind and has not rebooted since its update. Its etcd has the old trust list. */
 export function startedTooEarly(context: Context, machine: KnownMachine): boolean {
-  return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
+  // No node can be two stages behind Accepting. Earlier releases also stored the flag there for one that was broken.
+  const isPossible = context.observation.repair !== undefined || configStageOf(context.stage) !== 'Accepting';
+  return isPossible && appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
 }
 
 /** The mismatch, if Talos has rendered other secrets on a node than the operation expects. */

@@ -1,4 +1,4 @@
-import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
+import { type CaRotationStatus, isBeingAborted } from '../../api/v1alpha1/index.ts';
 import { furthestConfig } from './ca/behind.ts';
 import { askNodes, type Context, type KnownMachine, settledSince, waitedSince } from './context.ts';
 import { type Blocker, type Decision, PROVING_RECHECK_MS, waitFor } from './decision.ts';
@@ -29,7 +29,8 @@ function openRestart(context: Context, machine: KnownMachine): Blocker | undefin
   const applied = status.applied.find((each) => each.machine === name);
   if (applied === undefined || !restartsApiServer(context, machine, applied) || !hasLanded(context, machine, applied))
     return undefined;
-  if (settledSince(context, applied.appliedAt) >= settings.graceMs) return undefined;
+  if (settledSince(context, applied.appliedAt) >= settings.graceMs && !hasKubeletReturned(context, machine))
+    return undefined;
   const why = whyNotRestarted(context, machine, applied);
   return why === undefined
     ? undefined
@@ -39,6 +40,15 @@ function openRestart(context: Context, machine: KnownMachine): Blocker | undefin
         machines: [name],
         subject: { component: 'kube-apiserver' },
       };
+}
+
+/**
+ * Whether the node's kubelet has just started, during an abort. An abort also changes a node whose kubelet is dead. Its
+ * old API server then keeps serving, and the restart begins only when the kubelet returns.
+ */
+function hasKubeletReturned({ observation: { now, operation }, settings }: Context, { talos }: KnownMachine): boolean {
+  const { running, startedAt = 0 } = talos.value.kubelet;
+  return running && Math.abs(now - startedAt) < settings.graceMs && isBeingAborted(operation);
 }
 
 /**

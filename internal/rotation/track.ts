@@ -18,8 +18,8 @@ export interface Impact {
   readonly restartsKubelet: boolean;
   /** Whether the apply changes CAs. etcd and the open connections of apid keep the old CAs until they restart. */
   readonly changesCas: boolean;
-  /** The node cannot become healthy without the change, so the gates check only the others. */
-  readonly isCutOff: boolean;
+  /** The node came back with secrets that the cluster has left, and its running services have loaded them. */
+  readonly isLeftBehind?: boolean;
 }
 
 /** A pending change to one kind of secret on one node. One apply carries all of the node's pending changes. */
@@ -29,6 +29,8 @@ export interface Change extends Impact {
   readonly message: (nodes: string) => string;
   /** The node is more than one step behind, so it goes first. */
   readonly isLagging: boolean;
+  /** The node cannot become healthy without the change, so the gates check only the others. */
+  readonly isCutOff: boolean;
   /** A final step to run just before the apply. */
   readonly before?: Step;
   /** Returns the status changes to store before the apply. */

@@ -336,7 +336,12 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     };
 
     expect(deleted(back(179))).toMatchObject({ message: 'cp1: its kube-apiserver is not running' });
-    expect(deleted(back(180))).toMatchObject({ effect: { kind: 'abandon' } });
+    expect(deleted(back(299))).toMatchObject({ message: 'cp1 is rolled back, and is not healthy yet' });
+    const late = anObservation({ deleted: true, ...back(300) });
+    expect(decide({ ...late, now: late.now + 300_000 })).toMatchObject({
+      effect: { kind: 'abandon' },
+      message: expect.stringContaining('cp1 has not recovered since its rollback'),
+    });
   });
 
   it('ends five minutes after the abort was requested, and names every unreachable node', () => {

@@ -22,10 +22,12 @@ import { remember } from '../pass.ts';
 import { apiServerUnclear } from '../proof.ts';
 import { awaitLostReply, mayStillLand } from '../quiescence.ts';
 import { readmit } from '../reboot/evacuation.ts';
+import { mayAdviseReboot } from '../reboot/quorum.ts';
 import { awaitRestarts } from '../restart.ts';
 import { mayStayPublished, unpublishNewCas } from './abandoned-authentication.ts';
 import { caImpact, furthestConfig, issuingNewCa } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
+import { saving, unsavedRollbacks, unsavedText } from './unsaved-rollback.ts';
 
 /**
  * Removes the new CAs from the nodes and pods. The CAs stay if they come from another operation's rotation record and
@@ -63,7 +65,11 @@ function takeBack(context: Context): Decision | undefined {
   if (restarting !== undefined) return askNodes(context, (node) => hurried(context, node)) ?? restarting;
   if (machine === undefined) {
     // Wait for nodes that still trust a new CA, and for unreadable nodes, which may have any config.
-    const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context) ?? recovering(context);
+    const left =
+      stillTrusting(context)?.blocker ??
+      everyMachineKnown(context) ??
+      saving(unsavedRollbacks(context)) ??
+      recovering(context);
     return left === undefined ? undefined : patiently(context, left);
   }
   const to = furthestConfig(context, machine) === 'Accepting' ? 'Before' : 'Accepting';
@@ -82,7 +88,7 @@ function takeBack(context: Context): Decision | undefined {
     furthestConfig(context, machine) === 'Before'
       ? `${machine.name}: its apid copied the new CA from a control plane; adding and removing it to refresh apid`
       : `${machine.name}: rolling back to the old CAs`;
-  const applied = remember(back, context.status.applied, machine, { ...caImpact(back, machine), isCutOff: isBroken });
+  const applied = remember(back, context.status.applied, machine, caImpact(back, machine));
   return act({ kind: 'revert-config', machine: machine.name, to }, 'Reverting', message, { mark: { applied } });
 }
 
@@ -138,7 +144,12 @@ function stillIssuing(context: Context): Blocker | undefined {
     const title = issuingNewCa(context, node)?.title;
     return title ? reverting(node, `${node.name} still serves a certificate from the new ${title}`) : undefined;
   });
-  return serving ?? (isAtLeast(context.stage, 'Issuing') ? everyMachineKnown(context) : undefined);
+  if (serving !== undefined || !isAtLeast(context.stage, 'Issuing')) return serving;
+  // A control plane that has not saved its rollback from Issuing would issue again after its next boot.
+  const unsaved = unsavedRollbacks(context).filter(
+    (node) => node.role === 'controlplane' && furthestConfig(context, node) === 'Accepting',
+  );
+  return everyMachineKnown(context) ?? saving(unsaved);
 }
 
 function reverting({ name }: KnownMachine, message: string): Blocker {
@@ -257,7 +268,11 @@ export function leftovers(context: Context): string[] {
   const kept = store.material === undefined ? [] : [...keeping, ...unlisted];
   return [
     ...(kept.length === 0 ? [] : [`${kept.join(', ')} may still trust the new ones`]),
-    ...unrecovered(context).map(({ name }) => `${name} has not recovered since its rollback: reboot it`),
+    ...unsavedRollbacks(context).map(unsavedText),
+    ...unrecovered(context).map(
+      (node) =>
+        `${node.name} has not recovered since its rollback${mayAdviseReboot(context, node) ? ': reboot it' : ''}`,
+    ),
     ...leftWithoutRecord(context),
     ...(mayHoldBundle(context) ? [BUNDLE_LEFT] : []),
     ...mayStayPublished(context),

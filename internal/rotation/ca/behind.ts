@@ -26,7 +26,7 @@ export function caImpact(context: Context, machine: KnownMachine): Impact {
       (mayRestartEtcd(context, machine) && machine.talos.value.etcdRestart?.restartsApiServer === true),
     restartsKubelet: targets.some((each) => each.restartsKubelet && stagesBehindIn(context, machine, each) > 0),
     changesCas: true,
-    isCutOff: isTwoStagesBehind(context, machine),
+    isLeftBehind: isTwoStagesBehind(context, machine),
   };
 }
 

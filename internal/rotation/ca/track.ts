@@ -9,7 +9,7 @@ import { configStageOf } from '../observation.ts';
 import { foundInstead } from '../proof.ts';
 import type { Change, Track } from '../track.ts';
 import { leftovers, rollBack } from './abandon.ts';
-import { caImpact, droppedFirstByWorkers, isBehind } from './behind.ts';
+import { caImpact, droppedFirstByWorkers, isBehind, isTwoStagesBehind } from './behind.ts';
 import { alongside } from './stages/alongside.ts';
 import { oldCredentialsRefused, outcome, quiet } from './stages/finalizing.ts';
 import { preflight, prepare, sameTargets } from './stages/pending.ts';
@@ -59,10 +59,10 @@ function change(context: Context, node: KnownMachine): Change | undefined {
   const { etcdRestarted, apidRestarts } = context.status;
   const all = descriptorsOf(Object.keys(context.material) as CaTarget[]);
   const isPart = all.some((target) => target.concerns === 'all' && !targets.includes(target));
-  const impact = caImpact(context, node);
   return {
-    ...impact,
-    isLagging: impact.isCutOff,
+    ...caImpact(context, node),
+    isLagging: isTwoStagesBehind(context, node),
+    isCutOff: isTwoStagesBehind(context, node),
     part: { stage, ...(isPart && { targets: targets.map(({ name }) => name) }) },
     reason: 'ApplyingConfiguration',
     message: (nodes) =>

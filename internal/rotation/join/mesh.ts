@@ -27,7 +27,7 @@ export const MESH_INTERRUPTION = 'traffic between nodes, etcd included, stops fo
 /** How long after a trial starts Ichor may still commit it. The commit must arrive before any node rolls back. */
 const COMMIT_WITHIN_MS = TRIAL_MS - CALL_DEADLINE_MS - 15_000;
 
-const NO_IMPACT = { restartsApiServer: false, restartsKubelet: false, changesCas: false, isCutOff: false };
+const NO_IMPACT = { restartsApiServer: false, restartsKubelet: false, changesCas: false };
 
 /** What prevents a trial, and what the user can do about it. */
 type Obstacle = readonly [why: string, cure: string];

@@ -1,6 +1,7 @@
 import type { Reason } from '../../../api/v1alpha1/index.ts';
-import type { Context, KnownMachine } from '../context.ts';
+import { type Context, isLeader, type KnownMachine } from '../context.ts';
 import { blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch } from '../decision.ts';
+import { etcdIsWhole } from '../gates/etcd-is-whole.ts';
 import { hold } from '../hold.ts';
 import { isServing } from '../restart.ts';
 import type { Change, Track } from '../track.ts';
@@ -120,6 +121,10 @@ function release(context: KeyContext, position: Position): Decision | undefined 
   if (record?.encryption === undefined || !(isRemoval(position) || position === 'Before')) return undefined;
   if (status.scannedAt !== undefined && !isRetryDue(context, { time: status.scannedAt }, SCAN_VALID_MS))
     return undefined;
+  // The scan reads the leader. The gates of an abort skip a broken node, which may be that leader.
+  const isBlind = position === 'Before' && !context.nodes.some(isLeader);
+  const fault = isBlind ? etcdIsWhole({ ...context.shared, cutOff: new Set() }) : undefined;
+  if (fault !== undefined) return hold(context.shared, fault);
   const { unreadable } = status;
   // If the scan finds an object under an old key, a rotation normally rewrites the objects again. It cannot once a node
   // has removed a leaked key, so it blocks.

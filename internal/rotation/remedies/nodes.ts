@@ -7,6 +7,7 @@ import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation, Observation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
+import { mayAdviseReboot, rebootCostsQuorum, runsEtcd } from '../reboot/quorum.ts';
 import {
   exclude,
   forReturned,
@@ -35,10 +36,33 @@ export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boole
  * cause, so this looks for the cause in the whole observation.
  */
 export function forHealth(context: Context, blocker: Blocker): Remedy[] {
-  const fragile = context.observation.machines.filter((machine) => wouldLoseTalosApi(context, machine));
-  const isSafe = ({ action, node }: Remedy): boolean =>
-    action !== 'reboot' || fragile.every(({ name }) => name !== node);
-  return [...forUnusableTalosCa(context), ...forLostApiServer(context), ...forCauses(context, blocker).filter(isSafe)];
+  const safe = forCauses(context, blocker).filter((remedy) => isSafe(context, remedy));
+  return [...forUnusableTalosCa(context), ...forLostApiServer(context), ...downFirst(context, safe)];
+}
+
+/** The node that a remedy reboots, if any. */
+function rebootedBy({ observation }: Context, { action, node }: Remedy): MachineObservation | undefined {
+  const reboots = action === 'reboot' || action === 'copy-secrets';
+  return reboots ? observation.machines.find(({ name }) => name === node) : undefined;
+}
+
+/** Whatever calls for a reboot, it must not cost etcd its quorum or the node its Talos API. */
+function isSafe(context: Context, remedy: Remedy): boolean {
+  const node = rebootedBy(context, remedy);
+  if (node === undefined || !isKnown(node)) return true;
+  if (remedy.action === 'reboot' && wouldLoseTalosApi(context, node)) return false;
+  return mayAdviseReboot(context, node, isTwoStagesBehind(context, node) || startedTooEarly(context, node));
+}
+
+/** Moves the reboot of a stopped etcd member before that of any member that runs. */
+function downFirst(context: Context, remedies: readonly Remedy[]): Remedy[] {
+  const reboots = (isRunning: boolean) => (remedy: Remedy) => {
+    const node = rebootedBy(context, remedy);
+    return node?.role === 'controlplane' && runsEtcd(node) === isRunning;
+  };
+  const first = remedies.findIndex(reboots(true));
+  const moved = first < 0 ? [] : remedies.slice(first).filter(reboots(false));
+  return remedies.filter((each) => !moved.includes(each)).toSpliced(first, 0, ...moved);
 }
 
 function forCauses(context: Context, blocker: Blocker): Remedy[] {
@@ -54,14 +78,12 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
     ...forOldEtcd(context),
     ...forStrayMembers(context),
     ...forStaleKubelets(context, blocker),
-    ...rolledBack.flatMap((machine) =>
-      reboot(context, machine, `${machine.name} is rolled back, but has not recovered. `),
-    ),
+    ...rolledBack.map((machine) => reboot(context, machine, `${machine.name} is rolled back, but has not recovered. `)),
     fix(adviceFor(blocker.reason)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context)
       .filter((machine) => !rolledBack.includes(machine))
-      .flatMap((machine) => reboot(context, machine)),
+      .map((machine) => reboot(context, machine)),
   ];
 }
 
@@ -181,6 +203,7 @@ function suspects(context: Context): MachineObservation[] {
   const { machines, operation } = context.observation;
   const isVerifying = context.stage !== 'Pending' && operation.metadata.deletionTimestamp === undefined;
   const found = [
+    ...controlPlanes(context).filter((machine) => !runsEtcd(machine)),
     ...controlPlanes(context).filter((machine) => !hasHealthyEtcd(machine)),
     ...machines.filter(({ name }) => name === context.status.etcdRebooting),
     ...machines.filter(({ talos }) => talos.known && talos.value.etcdRestart?.isDue),
@@ -205,19 +228,12 @@ function needsBoot(context: Context, node: KnownMachine): boolean {
   return trusts && node.role === 'worker' && stages.every((stage) => stage === 'Before');
 }
 
-/**
- * The remedy that reboots a node. It is omitted if etcd would lose its quorum, except with one or two control planes,
- * where every reboot of a control plane has that effect.
- */
-function reboot(context: Context, machine: MachineObservation, why: string = ''): Remedy[] {
-  const { name: node, role } = machine;
-  const planes = controlPlanes(context);
-  const keepsQuorum = planes.filter(hasHealthyEtcd).length - 1 > planes.length / 2;
-  const stopsApi = role === 'controlplane' && hasHealthyEtcd(machine) && !keepsQuorum;
-  if (stopsApi && planes.length > 2) return [];
-  const cost = stopsApi ? ' The Kubernetes API is unavailable until it is back.' : '';
+/** The remedy that reboots a node. */
+function reboot(context: Context, machine: MachineObservation, why: string = ''): Remedy {
+  const { name: node } = machine;
+  const cost = rebootCostsQuorum(context, machine) ? ' The Kubernetes API is unavailable until it is back.' : '';
   const description = `${why}Reboot ${node} with talosctl reboot, so that its services load their current certificates and keys.${cost}`;
-  return [{ action: 'reboot', node, description }];
+  return { action: 'reboot', node, description };
 }
 
 /** The remedies for a control plane that someone else has cordoned. */

@@ -82,6 +82,9 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   const restartsForEtcd =
     descriptorsOf(cas).some(({ readAtStart }) => readAtStart) &&
     node.talos.value.etcdRestart?.restartsApiServer === true;
+  // Let the gates skip a node that cannot become ready without this repair, such as one that cannot decrypt the
+  // stored Secrets or is outside the KubeSpan mesh.
+  const isCutOff = isDown || (changesEncryption(keys) && !servesEtcdAndApi(node)) || isOutsideMesh(context, node, join);
   const entry = { machine: node.name, bootID: node.talos.value.bootId, targets };
   const { restored = [] } = context.observation.operation.status.repair ?? {};
   const others = restored.filter((each) => each.machine !== node.name || each.targets.join() !== targets.join());
@@ -95,9 +98,8 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     // apply happened.
     changesCas: false,
     isLagging: false,
-    // Let the gates skip a node that cannot become ready without this repair, such as one that cannot decrypt the
-    // stored Secrets or is outside the KubeSpan mesh.
-    isCutOff: isDown || (changesEncryption(keys) && !servesEtcdAndApi(node)) || isOutsideMesh(context, node, join),
+    isCutOff,
+    isLeftBehind: isCutOff,
     mark: () => ({ restored: [...others, entry] }),
   };
 }

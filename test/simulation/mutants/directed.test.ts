@@ -57,6 +57,19 @@ const DIRECTED: readonly Directed[] = [
     fails: /^S1 running pods trust/,
   },
   {
+    name: 'the advice reboots a working etcd member while another is down',
+    edits: [edit('internal/rotation/reboot/quorum.ts', 'votersOf(context) <= 2', 'true')],
+    run: brisk('3+0', ['kubernetes'], {
+      operator: 'ordinary',
+      happenings: [
+        { at: 0, what: 'bad-config', machine: 'cp1', stops: 'kube-apiserver', by: 'cas' },
+        { at: 60_000, what: 'etcd-stop', machine: 'cp3', forMs: 240_000 },
+        { at: 330_000, what: 'delete' },
+      ],
+    }),
+    fails: /^O4 every advised reboot .* reboot cp1 /,
+  },
+  {
     name: 'apid is not restarted',
     edits: [edit('internal/rotation/ca/targets/talos.ts', 'Finalizing: [apidRestarted]', 'Finalizing: []')],
     run: brisk('1+0', ['talos']),

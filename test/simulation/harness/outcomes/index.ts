@@ -1,3 +1,4 @@
+import { adviceSafe } from './advice.ts';
 import { authenticatedPeer } from './authenticated-peer.ts';
 import { confirmedOnly } from './confirmed-only.ts';
 import { oldConnectionsEnd } from './connections.ts';
@@ -22,5 +23,6 @@ export const OUTCOME_CHECKS: readonly (() => Check)[] = [
   successTrue,
   oldConnectionsEnd,
   disruptionSafe,
+  adviceSafe,
   endsClean,
 ];
