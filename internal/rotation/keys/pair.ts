@@ -1,10 +1,13 @@
 import { POLICY_LABEL, REQUEST_ANNOTATION } from '../../../api/v1alpha1/confirmations.ts';
 import { type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { keepsKey, revisionOfKey } from '../../../api/v1alpha1/key-source.ts';
 import { KEPT_BY_FLUX } from '../../../pkg/kube/products/product.ts';
+import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import { leakedTargets } from '../leaks.ts';
+import { fix, isDraft } from '../remedies/remedy.ts';
 import type { KeyContext } from './context.ts';
+import { writerFor } from './resources.ts';
 import { changesEncryption } from './targets.ts';
 
 /** A RotationPolicy that selects a cluster. */
@@ -26,15 +29,17 @@ export function pairPolicy(policies: readonly GoverningPolicy[] = []): Governing
  * Refuses a manual rotation of the encryption key on a cluster in a pair. Only the pair's RotationPolicy may change
  * that key, because the Standby must have each key first.
  */
-export function keyIsNotShared({ observation, targets, record, spec }: KeyContext): Blocker | undefined {
+export function keyIsNotShared(context: KeyContext): Blocker | undefined {
+  const { observation, targets, record, spec } = context;
   const {
     metadata,
     spec: { rotation },
   } = observation.operation;
   const policy = pairPolicy(observation.policies);
-  if (policy === undefined || !changesEncryption(targets) || POLICY_LABEL in metadata.annotations) return undefined;
+  if (!changesEncryption(targets) || POLICY_LABEL in metadata.annotations) return undefined;
   // An interrupted rotation must finish, and a restore returns to the key that the pair shares.
   if (record !== undefined || keepsKey({ keyRotation: spec })) return undefined;
+  if (policy === undefined) return observation.policies === undefined ? keyIsNotDerived(context) : undefined;
   const { name, namespace, pair } = policy;
   const member = pair?.role === 'Unknown' ? 'a member' : `the ${pair?.role}`;
   const instead = rotation?.compromised
@@ -43,6 +48,27 @@ export function keyIsNotShared({ observation, targets, record, spec }: KeyContex
   return {
     reason: 'KeySharedWithPair',
     message: `this cluster is ${member} of the pair ${name}, and with a key of its own the Standby could not read the Active's data. ${instead}`,
+  };
+}
+
+/**
+ * A cluster directory has no policies, so this goes by the key's name. It refuses only a plan, and never after a leak,
+ * when the policy may be out of reach.
+ */
+function keyIsNotDerived({ shared, observation, nodes, spec }: KeyContext): Blocker | undefined {
+  const { operation, store } = observation;
+  const isDerived = (label: string): boolean => revisionOfKey(label) > 0;
+  const key = nodes.map(({ keys }) => cipherLabel(writerFor(keys.value.layout, 'secrets'))).find(isDerived);
+  const leaves = spec.keyName !== undefined && !isDerived(cipherLabel({ provider: 'secretbox', name: spec.keyName }));
+  const isExempt = operation.spec.rotation?.compromised || changesEncryption(store.lostTargets ?? []);
+  if (key === undefined || leaves || isExempt || !isDraft(shared)) return undefined;
+  return {
+    reason: 'KeySharedWithPair',
+    message: `the key ${key} is shared by an Active/Standby pair, and with a key of its own the Standby could not read the Active's data`,
+    remedies: [
+      fix("Request the next revision from the Active's policy, which rotates the key on both sides."),
+      fix('To take this cluster out of the pair, give the new key another name, as with --key-name key2.'),
+    ],
   };
 }
 
