@@ -3,6 +3,7 @@ export {
   gitCanReplace,
   gitPattern,
   gitTopOf,
+  isFilteredByGit,
   isIgnoredByGit,
   trackedBelow,
   trackedByGit,

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
+import { trackedInPlain } from '../../operations/admission/tracked-keys.ts';
 import { recordsWarning } from '../../operations/stale/git-exposure.ts';
 import {
   COPIES_ELSEWHERE,
@@ -38,7 +39,7 @@ export async function staleCopiesFor(
     refresh,
     command: file && storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format}`),
   }));
-  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
+  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target, part))] : [];
   const label = part === 'plan' ? 'Will be stale' : 'Now stale';
   const lines = [
     ...warnings,
@@ -75,21 +76,21 @@ async function unusedBundles({ directory, store }: OpenCluster, part: Part): Pro
 }
 
 /**
- * Warns if git tracks a file with unencrypted keys, which no ignore rule can prevent, or if it tracks the bundle but
- * ignores the encryption patch.
+ * Warns if git tracks the bundle but ignores the encryption patch. The summary also repeats the plan's notes on tracked
+ * files with plain keys.
  */
-async function gitWarnings({ directory, store, files }: OpenCluster): Promise<string[]> {
-  const { path, encrypted } = await store.readBundle();
-  const plain = [...(encrypted ? [] : [path]), files.path('talosconfig'), files.path('kubeconfig')];
-  const tracked = await trackedByGit(
-    directory,
-    plain.map((each) => relative(directory, each)),
-  );
+async function gitWarnings({ directory, store, files }: OpenCluster, part: Part): Promise<string[]> {
+  const { path } = await store.readBundle();
+  const tracked =
+    part === 'plan' ? [] : await trackedInPlain([path, files.path('talosconfig'), files.path('kubeconfig')]);
   const patch = relative(directory, documentPath(directory, ENCRYPTION_PATCH_DOCUMENT));
   const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
   const needsPatch = isIgnored && (await trackedByGit(directory, [relative(directory, path)])).length > 0;
   return [
-    ...tracked.map((name) => `Git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`),
+    ...tracked.map(
+      (each) =>
+        `Git tracks ${relative(directory, each)}, which holds plain keys. Untrack or encrypt it before you commit.`,
+    ),
     ...(needsPatch
       ? [`Git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
       : []),

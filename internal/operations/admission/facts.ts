@@ -8,12 +8,15 @@ import { type DriftReport, inspectDrift } from '../recovery/inspect.ts';
 export interface Asking extends ClusterContext {
   readonly commandText?: CommandText | undefined;
   readonly settings?: Settings | undefined;
+  /** Where a hand-off writes the credentials, if the store has no directory. */
+  readonly credentialDirectory?: string | undefined;
 }
 
 /** What the admission checks know about a cluster. Nodes are read only when a check needs them. */
 export interface Facts extends ClusterContext {
   readonly commandText: CommandText;
   readonly settings: Settings;
+  readonly credentialDirectory?: string | undefined;
   /** How the nodes differ from the bundle. It is read once. */
   readonly drift: () => Promise<DriftReport>;
 }
@@ -25,6 +28,7 @@ export function factsOf(cluster: Asking, read?: () => Promise<DriftReport>): Fac
   let drift: Promise<DriftReport> | undefined;
   return {
     ...{ store, view, clock, settings, onActivity: cluster.onActivity },
+    credentialDirectory: store.directory ?? cluster.credentialDirectory,
     commandText: cluster.commandText ?? ((args) => commandLine(args, selection)),
     drift() {
       drift ??= read?.() ?? inspectDrift({ store, clock, connections: view.session.connections }, view);

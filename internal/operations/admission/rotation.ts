@@ -32,6 +32,7 @@ import type { AdvisedStep, Refusal, Rotate } from './move.ts';
 import { unknownSkip } from './skips.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
 import { expiredCa, missingRecordRefusal, storeNotCurrent, strandedRecordRefusal } from './store.ts';
+import { trackedKeysRefusal } from './tracked-keys.ts';
 
 /**
  * Why a rotation must not start. A leak response is admitted even while another operation is in progress, and then
@@ -57,6 +58,8 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
       : observation.machines;
   const outdated = await storeNotCurrent(facts, machines, observation.operation);
   if (outdated !== undefined) return outdated;
+  const tracked = await trackedKeysRefusal(facts, operation, ahead);
+  if (tracked !== undefined) return tracked;
 
   const found = startBlocker(observation, facts.settings);
   // While another operation runs first, postpone the checks that read the rotation records or etcd.

@@ -7,6 +7,7 @@ import { type Note, notes } from '../../rotation/notes.ts';
 import { keyLeftToPair } from '../../rotation/owner-steps/afterwards.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
+import { trackedKeysNotes } from '../admission/tracked-keys.ts';
 
 /** What the policies that govern a cluster mean for a rotation of it. */
 export async function policyNotes(store: ClusterStore, operation: TalosOperation): Promise<Note[]> {
@@ -15,6 +16,7 @@ export async function policyNotes(store: ClusterStore, operation: TalosOperation
   const supplier = changesKey ? policies.find(({ suppliesKey }) => suppliesKey) : undefined;
   const names = policies.map(({ name }) => name).join(', ');
   return [
+    ...(await trackedKeysNotes({ store, credentialDirectory: store.directory }, operation)),
     ...notes('risk', changesKey && pairPolicy(policies) === undefined && (await derivedKeyWarning(store))),
     ...notes(
       'check',
