@@ -23,7 +23,7 @@ export const EXIT_CODES = {
     code: 10,
     meaning: 'the operation was aborted while you followed it',
   },
-  'check-failed': { code: 11, meaning: 'a check found a problem with the cluster' },
+  'check-failed': { code: 11, meaning: 'a check found a problem with the cluster, or a dry run one that would block' },
   incomplete: { code: 12, meaning: 'no check failed, but a step was skipped or part of the answer is missing' },
   timeout: { code: 13, meaning: '--timeout has passed; run the same command to resume' },
   detached: { code: 130, meaning: 'interrupted (Ctrl-C); run the same command to resume' },

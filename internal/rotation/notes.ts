@@ -21,6 +21,8 @@ export interface Note {
   readonly isGeneral?: true;
   /** A shorter text, which the CLI prints without `--verbose`. */
   readonly brief?: string;
+  /** Set if the operation will block unless the user acts. A dry run then fails. */
+  readonly blocks?: true;
 }
 
 /** A text, a text with its hint, a note without its rank, or nothing if the note does not apply. */
@@ -35,8 +37,13 @@ export function notes(rank: Rank, ...drafts: readonly Draft[]): Note[] {
   });
 }
 
-/** Rewords a note about reboots for a plan that expects none. Only a risk remains a warning. */
-export function ifRebooted(note: Note): Note {
+/** Marks a note as the prediction of a block. */
+export function blocking(text: string, hint?: string): Draft {
+  return { text, ...(hint !== undefined && { hint }), blocks: true };
+}
+
+/** Rewords a note about reboots for a plan that expects none. Only a risk remains a warning, and no block is certain. */
+export function ifRebooted({ blocks: _blocks, ...note }: Note): Note {
   const text = `Only if a node has to reboot: ${note.text}`;
   return { ...note, text, rank: note.rank === 'risk' ? 'risk' : 'background' };
 }

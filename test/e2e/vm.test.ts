@@ -54,6 +54,6 @@ describeReal('Ichor on a VM with Talos in metal mode', { tools: RIG_TOOLS, root:
 
     await vm.talosctl(`apply-config --mode no-reboot -f ${files.path}/silent`);
 
-    expect(await vm.ichor(plan)).toContain('cp1 cannot reach any time server');
+    expect(await vm.ichor(plan, 4)).toContain('cp1 cannot reach any time server');
   });
 });

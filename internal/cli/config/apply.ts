@@ -5,6 +5,7 @@ import { checkHook, createEvacuationHook } from '../../operations/hook/evacuatio
 import { approvalAdvice, unapprovedText } from '../../operations/recovery/approval.ts';
 import type { ApplyRequest } from '../../operations/recovery/draft-repair.ts';
 import { type ApplyPlan, planConfigApply } from '../../operations/recovery/plan-repair.ts';
+import { repairBlocks } from '../../operations/recovery/repair-blocks.ts';
 import { applyConfigs } from '../../operations/recovery/run-repair.ts';
 import { someNames } from '../../rotation/names.ts';
 import { flag, type Invocation, list } from '../command.ts';
@@ -53,11 +54,8 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   const drift = plan.drift.map(({ line }) => line);
   const result = { drift, rebootRequired: plan.rebootRequired, unapproved, applied: false };
   if (blocked !== undefined && !dryRun) throw blocked;
-  if (dryRun || plan.next === undefined) {
-    const text = await unchangedText(invocation, cluster, plan);
-    await output.result({ ...result, blocked: blocked?.message ?? null }, text);
-    return 'ok';
-  }
+  if (dryRun || plan.next === undefined)
+    return await endUnchanged(invocation, { cluster, plan, result }, await repairBlocks(ports, plan));
   if (!(await confirm(invocation, heading, 'Bring the nodes back to the bundle?'))) return 'declined';
   const skipped = await applyConfigs(ports, request, plan, await repairRun(invocation, cluster));
   if (skipped === undefined) {
@@ -70,6 +68,27 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     [...summaryLines(plan, skipped), ...assessmentLines(invocation, cluster, assessment)].join('\n'),
   );
   return unapproved.length === 0 ? 'ok' : 'check-failed';
+}
+
+/** Ends a run that changes no node. `blocks` would stop the repair once it has started. */
+async function endUnchanged(
+  invocation: Invocation,
+  { cluster, plan, result }: { readonly cluster: OpenedTarget; readonly plan: ApplyPlan; readonly result: object },
+  blocks: readonly string[],
+): Promise<ExitName> {
+  const { output } = invocation;
+  if (blocks.length === 0) {
+    const text = await unchangedText(invocation, cluster, plan);
+    await output.result({ ...result, blocked: plan.blocked?.message ?? null }, text);
+    return plan.blocked?.exit ?? 'ok';
+  }
+  const lines = [
+    'The repair would start, and then block:',
+    ...blocks.map((each) => `  ${each}`),
+    'Fix the cause, or use --skip-reboots. Nothing was changed.',
+  ];
+  await output.result({ ...result, blocked: blocks.join('\n') }, lines.join('\n'));
+  return 'check-failed';
 }
 
 /**

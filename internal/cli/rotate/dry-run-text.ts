@@ -5,7 +5,7 @@ import type { RotationPlan } from '../../operations/plan/plan.ts';
 /** The findings of a dry run. The checks that passed share one line, unless `verbose`. */
 export function dryRunText(
   { blocked, spec, ahead }: RotationPlan,
-  { configs, kubernetes, hasStarted }: DryRun,
+  { configs, kubernetes, hasStarted, blocks }: DryRun,
   verbose: boolean,
 ): string {
   if (blocked !== undefined) return `\nThe rotation cannot start: ${blocked.message}\n${blocked.advice}`;
@@ -23,5 +23,6 @@ export function dryRunText(
     ...kubernetes.filter(({ found }) => verbose || found.length > 0).map(kubeDryRunText),
     ...(spec.evacuationHook === undefined ? [] : [`evacuation hook ${spec.evacuationHook}: is executable (not run)`]),
     `Dry run: ${result}. Nothing was changed.`,
+    ...(blocks.length === 0 ? [] : ['The rotation would start, and then block:', ...blocks.map((each) => `  ${each}`)]),
   ].join('\n');
 }

@@ -114,14 +114,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   if (isDryRun) {
     if (resumed !== undefined && (underWay !== undefined || request.targets === undefined))
       throw underWayError(invocation, cluster, resumed);
-    await checkLiveName(expectedName(cluster, invocation), view);
-    const { plan, json } = await showPlan(invocation, starting);
-    const found = await announcing(environment, 'trying the changes in a dry run', () =>
-      dryRun({ store, view, clock }, plan),
-    );
-    const value = { plan: json, blocked: blockedJson(plan), ...dryRunJson(command, plan, found) };
-    await output.result(value, dryRunText(plan, found, output.verbose));
-    return 'ok';
+    return await showDryRun(invocation, starting);
   }
   await checkNamedFiles(invocation, cluster.directory);
   const logFile = text(options, 'log');
@@ -146,6 +139,21 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   } finally {
     await log.close();
   }
+}
+
+/** Exits as the real command would if that is refused, and with a failed check if the rotation would block later. */
+async function showDryRun(invocation: Invocation, starting: Starting): Promise<ExitName> {
+  const { environment, output } = invocation;
+  const { cluster, view, request } = starting;
+  await checkLiveName(expectedName(cluster, invocation), view);
+  const { plan, json } = await showPlan(invocation, starting);
+  const found = await announcing(environment, 'trying the changes in a dry run', () =>
+    dryRun({ store: cluster.store, view, clock: environment.clock }, plan),
+  );
+  const value = { plan: json, blocked: blockedJson(plan, found), ...dryRunJson(request.command, plan, found) };
+  await output.result(value, dryRunText(plan, found, output.verbose));
+  if (plan.blocked !== undefined) return 'refused';
+  return found.blocks.length === 0 ? 'ok' : 'check-failed';
 }
 
 /** Runs the operation in progress or a new one. */
@@ -192,12 +200,13 @@ async function showPlan(
 }> {
   const { environment, output, options } = invocation;
   const { clock } = environment;
+  const { store, directory: credentialDirectory } = cluster;
   checkNewRequest(request);
   const say = (line: string): void => output.say(line);
   const commandText = remedyCommands(invocation, cluster);
   const plan = await announcing(environment, 'reading the nodes', (onActivity) =>
     planRotation(
-      { store: cluster.store, view, clock, commandText, signal: environment.interrupted, say, onActivity },
+      { store, view, clock, commandText, credentialDirectory, signal: environment.interrupted, say, onActivity },
       request,
       { isThorough: flag(options, 'dryRun'), signal: environment.interrupted },
     ),

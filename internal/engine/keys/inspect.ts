@@ -100,16 +100,20 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
   });
   const kms = countKmsObjects(census, layoutAt(route, 'Before'), resources);
   const writer = writerFor(finalLayout(route), 'secrets');
+  const unserved = unservedObjects(census, route, directories);
+  const unwritable = rehearsal ? unwritableObjects(rehearsal) : [];
   return {
     ...(kms && { kms }),
     ...(refusal !== undefined && { problem: { reason: 'EtcdSpaceLow', message: refusal } }),
     warnings: [
       ...(hasNothingToMove(kms, writer, context) ? [`Nothing will be re-encrypted: ${unchangedText(writer)}.`] : []),
       ...unmatchedResources(context, resources),
-      ...unservedObjects(census, route, directories),
-      ...(rehearsal ? rehearsalWarnings(rehearsal) : [loggingWarning(logging)]),
+      ...unserved,
+      ...unwritable,
+      ...(rehearsal ? uncheckedObjects(rehearsal) : [loggingWarning(logging)]),
       ...warnings,
     ],
+    blocking: [...unserved, ...unwritable],
     measured: { ...scanned, ...sizesOf(context), load, compared: loadOf(census, compared) },
   };
 }
@@ -184,14 +188,18 @@ function loggingWarning(planes: readonly string[]): string {
   return `The rewrite may copy every Secret, unencrypted, into the audit log of ${planes.join(', ')}, so Ichor skipped its trial. Make sure that the audit policy logs Secrets at the level Metadata.`;
 }
 
-function rehearsalWarnings(rehearsal: RewriteProgress): string[] {
-  const { done, rewritten, failed, total } = rehearsal;
+function unwritableObjects(rehearsal: RewriteProgress): string[] {
+  const { failed } = rehearsal;
+  if (failed === 0) return [];
   const causes = causesOf(failedOf(rehearsal), 10).join('; ');
   return [
-    failed > 0 &&
-      `${failed === 1 ? '1 object' : `${failed} objects`} cannot be rewritten unchanged. Unless you fix that, the rotation will be blocked in Rewriting, with both keys in place. ${causes}`,
-    !done && `A dry run checked only ${rewritten + failed} of about ${total} objects in ${DRY_RUN_MS / 1_000} seconds.`,
-  ].filter((each) => typeof each === 'string');
+    `${failed === 1 ? '1 object' : `${failed} objects`} cannot be rewritten unchanged. Unless you fix that, the rotation will be blocked in Rewriting, with both keys in place. ${causes}`,
+  ];
+}
+
+function uncheckedObjects({ done, rewritten, failed, total }: RewriteProgress): string[] {
+  if (done) return [];
+  return [`A dry run checked only ${rewritten + failed} of about ${total} objects in ${DRY_RUN_MS / 1_000} seconds.`];
 }
 
 /**

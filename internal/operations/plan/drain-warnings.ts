@@ -13,7 +13,7 @@ import { lastCopiesText, undeletableText } from '../../rotation/drain/stuck-pods
 import { wayOf } from '../../rotation/drain/ways.ts';
 import { isExpendable, lostText } from '../../rotation/drain/workloads.ts';
 import { someNames } from '../../rotation/names.ts';
-import { type Draft, type Note, notes } from '../../rotation/notes.ts';
+import { blocking as blocks, type Draft, type Note, notes } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { StorageReading } from '../../rotation/reboot/model.ts';
 import { cutOffText } from '../../rotation/reboot/storage.ts';
@@ -26,6 +26,13 @@ import { roomWarning } from './room-warning.ts';
 /** The usual wait for the controllers before a cordon. It takes two readings, and longer if a leader is new. */
 const USUAL_LEADERS_MS = 5_000;
 
+type Reader = Pick<ClusterView, 'session'> & { readonly store: ClusterStore };
+
+interface DrainWarnings {
+  readonly notes: Note[];
+  readonly drainMs: number;
+}
+
 /** The pods of the nodes that will reboot, and those of them that would block. */
 interface Stakes {
   readonly pods: readonly DrainedPod[];
@@ -37,15 +44,27 @@ interface Stakes {
  * would destroy, and PodDisruptionBudgets that would block it. `drainMs` is what the workloads add to each reboot.
  * It announces no downtime on the `spared` nodes, which are not expected to reboot.
  */
-export async function drainWarnings(
-  { session, store }: Pick<ClusterView, 'session'> & { readonly store: ClusterStore },
+export function drainWarnings(
+  cluster: Reader,
   observation: Observation,
   rebootsWorkers = false,
   spared: readonly string[] = [],
-): Promise<{ readonly notes: Note[]; readonly drainMs: number }> {
+): Promise<DrainWarnings> {
+  const nodes = observation.machines.flatMap(({ name, role }) =>
+    rebootsWorkers || role === 'controlplane' ? name : [],
+  );
+  return drainWarningsOf(cluster, observation, nodes, spared);
+}
+
+/** As {@link drainWarnings}, for the reboots of these nodes. */
+export async function drainWarningsOf(
+  { session, store }: Reader,
+  observation: Observation,
+  nodes: readonly string[],
+  spared: readonly string[] = [],
+): Promise<DrainWarnings> {
   const { machines, operation, now } = observation;
   const planes = machines.filter(({ role }) => role === 'controlplane');
-  const nodes = (rebootsWorkers ? machines : planes).map(({ name }) => name);
   const servers = { session, ask: planes.filter(({ talos }) => talos.known) };
   const options = { now, isOnlyNode: machines.length === 1, room: drainsNodes(observation) ? {} : undefined };
   const [listed, storage] = await Promise.all([
@@ -118,10 +137,11 @@ function outageNotes(observation: Observation, { pods, blocking }: Stakes, spare
   return [
     ...notes(
       'risk',
-      degraded && [
-        `A reboot would take the majority from ${readyText(degraded)}, so the rotation will block before it.`,
-        'Repair the replicas first, or use --skip-workload.',
-      ],
+      degraded &&
+        blocks(
+          `A reboot would take the majority from ${readyText(degraded)}, so the rotation will block before it.`,
+          'Repair the replicas first, or use --skip-workload.',
+        ),
       majority && `These workloads have no majority while a node reboots: ${readyText(majority)}.`,
     ),
     ...roomWarning(lacking.filter(reboots)),
@@ -154,10 +174,11 @@ function stopNotes({ operation }: Observation, { pods, blocking: { keptOut } }: 
       'risk',
       jobs.length > 0 &&
         `Draining ends the pods of these running Jobs, and a Job without retries fails: ${owners(jobs)}.`,
-      keptOut.length > 0 && [
-        `These workloads could not return to their cordoned node, so the rotation will block before its drain: ${owners(keptOut)}.`,
-        'Uncordon the node, or use --skip-workload.',
-      ],
+      keptOut.length > 0 &&
+        blocks(
+          `These workloads could not return to their cordoned node, so the rotation will block before its drain: ${owners(keptOut)}.`,
+          'Uncordon the node, or use --skip-workload.',
+        ),
     ),
     ...notes(
       'interruption',
@@ -174,12 +195,15 @@ function lossWarnings({ pods, blocking }: Stakes): Draft[] {
   );
   return [
     holding.length > 0 &&
-      `These pods keep storage on their node and could not come back, so the rotation will block before its drain: ${undeletableText(holding)}.`,
+      blocks(
+        `These pods keep storage on their node and could not come back, so the rotation will block before its drain: ${undeletableText(holding)}.`,
+      ),
     stopped !== undefined && `A reboot stops these workloads, and they may not come back: ${lostText(stopped)}.`,
-    awaited !== undefined && [
-      `These workloads could not come back from a reboot, so the rotation will block before it: ${lostText(awaited)}.`,
-      'Fix them first, or accept their loss with --skip-workload.',
-    ],
+    awaited !== undefined &&
+      blocks(
+        `These workloads could not come back from a reboot, so the rotation will block before it: ${lostText(awaited)}.`,
+        'Fix them first, or accept their loss with --skip-workload.',
+      ),
   ];
 }
 
@@ -218,7 +242,7 @@ function evictionNotes(risks: PodRisks, { pods, blocking }: Stakes): Note[] {
   );
   const hopeless: Draft = isPassed
     ? `These PodDisruptionBudgets allow no eviction, so their pods stop with the node: ${impossibleBudgets.join(', ')}.`
-    : [
+    : blocks(
         [
           `The drain cannot finish unless these PodDisruptionBudgets change, so the rotation will block before it: ${impossibleBudgets.join(', ')}.`,
           ...steps,
@@ -226,7 +250,7 @@ function evictionNotes(risks: PodRisks, { pods, blocking }: Stakes): Note[] {
         impossible.every(({ servesVolumes }) => servesVolumes)
           ? 'No skip overrides the budget of a storage daemon.'
           : 'To let their pods stop with the node, use --skip-workload.',
-      ];
+      );
   const sick = blocking.exhausted.filter((each) => !blocking.degraded.includes(each));
   const isSwitchover = refused.every(({ product }) => product.needsStandby);
   return [
@@ -236,7 +260,9 @@ function evictionNotes(risks: PodRisks, { pods, blocking }: Stakes): Note[] {
       emptyDirPods.length > 0 && `Draining deletes the emptyDir data of these pods: ${emptyDirPods.join(', ')}.`,
       impossibleBudgets.length > 0 && hopeless,
       sick.length > 0 &&
-        `A PodDisruptionBudget now allows no eviction of ${readyText(sick)}, so the rotation will block before the drain.`,
+        blocks(
+          `A PodDisruptionBudget now allows no eviction of ${readyText(sick)}, so the rotation will block before the drain.`,
+        ),
     ),
     ...notes(
       isSwitchover ? 'background' : 'risk',

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aMeta, aNode, aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
 import { type Answer, aStatus, type SeenRequest, startKubeServer } from '../../../test/builders/kube-server.ts';
+import { anObservation } from '../../../test/builders/rotation.ts';
 import type { ListedMachine } from '../../engine/index.ts';
 import { checkKubernetes, type KubeDryRunOptions, kubeDryRunText } from './dry-run-kubernetes.ts';
 
@@ -20,16 +21,18 @@ const plan = {
  * A fake API server with two control planes. The first has pods, one of them under a disruption budget. The second is
  * cordoned, and a webhook rejects changes to it.
  */
-function answer({ method, path, query, body }: SeenRequest): Answer {
+function answer({ method, path, query, body }: SeenRequest, names: string[]): Answer {
   if (method !== 'GET' && query.get('dryRun') !== 'All') throw new Error(`${method} ${path} is no dry run`);
   if (path.endsWith('/web-1-a/eviction')) {
     const message = 'The disruption budget web-pdb needs 2 healthy pods and has 2 currently';
     return aStatus(429, 'TooManyRequests', 'Cannot evict', { causes: [{ reason: 'DisruptionBudget', message }] });
   }
+  if (path.endsWith('/guarded/eviction'))
+    return aStatus(403, 'Forbidden', 'admission webhook "guard" denied the request');
   if (path.endsWith('/web-1-b/eviction')) return { status: 201, json: { kind: 'Status', status: 'Success' } };
   if (path === '/api/v1/pods') {
     const status = { conditions: [{ type: 'Ready', status: 'True' }] };
-    const pods = ['web-1-a', 'web-1-b'].map((name) => aPod(name, { owner: WEB, status }));
+    const pods = names.map((name) => aPod(name, { owner: WEB, status }));
     return { json: { items: query.get('fieldSelector') === 'spec.nodeName=cp1' ? pods : [] } };
   }
   if (path === '/apis/apps/v1/deployments')
@@ -41,16 +44,22 @@ function answer({ method, path, query, body }: SeenRequest): Answer {
   return { json: { metadata: aMeta('extension-apiserver-authentication', { uid: 'uid-1' }), data: {} } };
 }
 
-async function check(request: KubeDryRunOptions['request']) {
-  await using server = await startKubeServer({ answer });
+async function check(request: KubeDryRunOptions['request'], spec = {}, pods = ['web-1-a', 'web-1-b']) {
+  await using server = await startKubeServer({ answer: (seen) => answer(seen, pods) });
+  const { operation: usual } = anObservation({});
+  const operation = { ...usual, spec: { ...usual.spec, ...spec } };
   const client = server.client();
   const session = { anyKube: (_planes: unknown, work: (of: typeof client) => unknown) => work(client) };
   const view = {
     session,
     controlPlanes: async () => PLANES as ListedMachine[],
   } as unknown as KubeDryRunOptions['view'];
-  const results = await checkKubernetes({ view, request, plan, now: NOW });
-  return { lines: results.map(kubeDryRunText), changes: server.seen.filter(({ method }) => method !== 'GET').length };
+  const results = await checkKubernetes({ view, request, plan, operation, now: NOW });
+  return {
+    lines: results.map(kubeDryRunText),
+    blocks: results.filter(({ blocks }) => blocks).map(({ change }) => change),
+    changes: server.seen.filter(({ method }) => method !== 'GET').length,
+  };
 }
 
 it('dry-runs each Kubernetes API write of a rotation, and reports what would block the write', async () => {
@@ -71,8 +80,17 @@ it('dry-runs each Kubernetes API write of a rotation, and reports what would blo
 });
 
 it('dry-runs only the changes that the selected targets need', async () => {
-  expect(await check({ targets: ['talos'], restartWorkloads: 'Never' })).toEqual({ lines: [], changes: 0 });
+  expect(await check({ targets: ['talos'], restartWorkloads: 'Never' })).toEqual({ lines: [], blocks: [], changes: 0 });
   expect((await check({ targets: ['kubernetes'], restartWorkloads: 'Never' })).lines).toEqual([
     expect.stringMatching(/^kube-system\/extension-apiserver-authentication: reset-authentication: /),
   ]);
+});
+
+it.each([
+  ['a rotation', {}, ['drain', 'reset-authentication', 'restart-workload']],
+  ['a leak response', { rotation: { compromised: true } }, ['reset-authentication']],
+])('says which findings would block %s, and a cordon that exists is none', async (_, spec, expected) => {
+  const { blocks } = await check({ targets: CA_TARGETS, restartWorkloads: 'Rolling' }, spec, ['guarded']);
+
+  expect(blocks).toEqual(expected);
 });

@@ -1,4 +1,4 @@
-import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { CaTarget, OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   cordonNode,
   createRootCaPolicy,
@@ -16,8 +16,10 @@ import type { ListedMachine } from '../../engine/index.ts';
 import type { CaPlan } from '../../rotation/ca/plan.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { wayOf } from '../../rotation/drain/ways.ts';
 import { mayReboot } from '../../rotation/reboot/need.ts';
 import type { PlannedWorkload } from '../../rotation/workloads/plan.ts';
+import { isUrgent } from '../../rotation/workloads/restart.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { dryRunRestarts } from '../workloads/plan.ts';
 
@@ -28,6 +30,8 @@ export interface KubeDryRunResult {
   readonly object: string;
   /** Obstacles and warnings. Empty if the change would succeed. */
   readonly found: readonly string[];
+  /** Whether this operation would block on what was found. */
+  readonly blocks?: boolean;
 }
 
 /** Options for the dry run of the Kubernetes changes. */
@@ -38,6 +42,7 @@ export interface KubeDryRunOptions {
     CaPlan,
     'skipsDrain' | 'publishesRootCaBundle'
   >;
+  readonly operation: TalosOperation;
   /** The timestamp to use in a rollout restart request, in ms since the epoch. */
   readonly now: number;
 }
@@ -56,69 +61,91 @@ export async function checkKubernetes(options: KubeDryRunOptions): Promise<KubeD
 async function checkAll(
   client: KubeClient,
   planes: readonly ListedMachine[],
-  { request, plan, now }: KubeDryRunOptions,
+  options: KubeDryRunOptions,
 ): Promise<KubeDryRunResult[]> {
+  const { request, plan, now } = options;
   const targets = descriptorsOf(request.targets);
   const results: KubeDryRunResult[] = [];
   for (const { name, node } of mayReboot(targets) && !plan.skipsDrain ? planes : []) {
     const object = node?.name ?? name;
-    results.push({ change: 'cordon', object, found: await answered(() => cordon(client, object)) });
-    results.push({ change: 'drain', object, found: await answered(() => drain(client, object, now)) });
+    results.push({ change: 'cordon', object, ...(await answered(() => cordon(client, object))) });
+    results.push({ change: 'drain', object, ...(await answered(() => drain(client, object, options))) });
   }
-  if (targets.some(({ settle }) => settle.Finalizing?.includes(authenticationReset))) {
-    const found = await answered(() => reset(client));
-    results.push({ change: 'reset-authentication', object: AUTHENTICATION, found });
-  }
+  if (targets.some(({ settle }) => settle.Finalizing?.includes(authenticationReset)))
+    results.push({ change: 'reset-authentication', object: AUTHENTICATION, ...(await answered(() => reset(client))) });
   if (plan.publishesRootCaBundle) {
-    results.push({
-      change: 'publish-root-ca-bundle',
-      object: ROOT_CA_POLICY,
-      found: await answered(() => publish(client, now)),
-    });
+    const answer = await answered(() => publish(client, now));
+    results.push({ change: 'publish-root-ca-bundle', object: ROOT_CA_POLICY, ...answer });
   }
-  return [...results, ...(await dryRunRestarts(client, request.restartWorkloads, plan.podsToRestart, now))];
+  const restarts = await dryRunRestarts(client, request.restartWorkloads, plan.podsToRestart, now);
+  return [
+    ...results,
+    ...restarts.map((each) => ({ ...each, blocks: each.found.length > 0 && awaitsRestart(each.object, options) })),
+  ];
 }
 
+type Answer = Pick<KubeDryRunResult, 'found' | 'blocks'>;
+
 /** Turns a rejection by the API server into a finding. An unreachable server is an error instead. */
-async function answered(ask: () => Promise<string[]>): Promise<string[]> {
+async function answered(ask: () => Promise<Answer>): Promise<Answer> {
   try {
     return await ask();
   } catch (error) {
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook', 'not-found', 'conflict')) throw error;
-    return [error.message];
+    // The rotation repeats a write that has met another one.
+    return { found: [error.message], blocks: error.kind !== 'conflict' };
   }
 }
 
-async function cordon(client: KubeClient, node: string): Promise<string[]> {
+/**
+ * Whether the rotation blocks while this workload cannot restart. A leak response passes over applications. For a new
+ * service-account key alone, the kubelet renews every token but those that networking requests itself.
+ */
+function awaitsRestart(owner: string, { request, plan, operation }: KubeDryRunOptions): boolean {
+  const system = plan.podsToRestart.find((each) => each.owner === owner)?.system;
+  if (request.targets.includes('kubernetes')) return system !== undefined || !isUrgent(operation);
+  return system === 'network' && operation.spec.keyRotation?.oldTokens !== 'Invalidate';
+}
+
+async function cordon(client: KubeClient, node: string): Promise<Answer> {
   const result = await cordonNode(client, { node, owner: 'dry-run' });
-  return result === 'cordoned' ? [] : ['already cordoned; it stays cordoned after its reboot'];
+  return { found: result === 'cordoned' ? [] : ['already cordoned; it stays cordoned after its reboot'] };
 }
 
-async function drain(client: KubeClient, node: string, now: number): Promise<string[]> {
-  const left = await drainRound(client, node);
-  const pods = left.some(({ why }) => why === 'budget') ? await readPodsAtStake(client, [node], { now }) : [];
-  // An operator frees its pod only after a real cordon, and a pod that is down is not evicted.
-  const expected = pods.filter(({ budget, state }) => budget === 'operated' || state === 'down').map(({ pod }) => pod);
-  return left.flatMap(({ namespace, name, why, budget, detail }) =>
-    why === 'leaving' || (why === 'budget' && expected.includes(`${namespace}/${name}`))
-      ? []
-      : [
-          `${namespace}/${name} is held by ${why === 'budget' ? `PodDisruptionBudget ${budget ?? '(unnamed)'}: ` : ''}${detail}`,
-        ],
-  );
+async function drain(client: KubeClient, node: string, { operation, now }: KubeDryRunOptions): Promise<Answer> {
+  const left = (await drainRound(client, node)).filter(({ why }) => why !== 'leaving');
+  const pods = left.length > 0 ? await readPodsAtStake(client, [node], { now }) : [];
+  const held = left
+    .map((each) => ({ ...each, pod: pods.find(({ pod }) => pod === `${each.namespace}/${each.name}`) }))
+    // An operator frees its pod only after a real cordon, and a pod that is down is not evicted.
+    .filter(({ why, pod }) => why !== 'budget' || !(pod?.budget === 'operated' || pod?.state === 'down'));
+  return {
+    found: held.map(
+      ({ namespace, name, why, budget, detail }) =>
+        `${namespace}/${name} is held by ${why === 'budget' ? `PodDisruptionBudget ${budget ?? '(unnamed)'}: ` : ''}${detail}`,
+    ),
+    // The plan judges the budgets, so only a webhook's refusal is new here.
+    blocks: held.some(
+      ({ pod, budget, detail }) =>
+        pod !== undefined &&
+        budget === undefined &&
+        !pod.refusal?.isByBudget &&
+        wayOf(operation, { ...pod, heldBy: detail }, { isLate: true, recovering: [] }) !== 'stays',
+    ),
+  };
 }
 
-async function reset(client: KubeClient): Promise<string[]> {
+async function reset(client: KubeClient): Promise<Answer> {
   const map = await readAggregatorAuth(client);
-  if (map === undefined) return ['not found'];
+  if (map === undefined) return { found: ['not found'] };
   await deleteAggregatorAuth(client, map.uid);
-  return [];
+  return { found: [] };
 }
 
-async function publish(client: KubeClient, now: number): Promise<string[]> {
+async function publish(client: KubeClient, now: number): Promise<Answer> {
   await createRootCaPolicy(client);
   await writeRootCa(client, { namespace: 'kube-system', bundledAt: new Date(now).toISOString() });
-  return [];
+  return { found: [] };
 }
 
 const WOULD: Readonly<Record<KubeDryRunResult['change'], string>> = {

@@ -12,11 +12,12 @@ import { positionsOf } from '../../rotation/keys/position.ts';
 import { signerStage } from '../../rotation/keys/signer.ts';
 import { changesSigner } from '../../rotation/keys/targets.ts';
 import { withoutSetAside } from '../../rotation/membership/participation.ts';
+import { noteText } from '../../rotation/notes.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { checkKubernetes, type KubeDryRunResult } from './dry-run-kubernetes.ts';
+import { checkKubernetes, type KubeDryRunResult, kubeDryRunText } from './dry-run-kubernetes.ts';
 import { mayCancelTry } from './pending-try.ts';
 import type { RotationPlan } from './plan.ts';
 
@@ -37,6 +38,8 @@ export interface DryRun {
   readonly kubernetes: readonly KubeDryRunResult[];
   /** Whether an earlier operation has left a rotation record. If so, no config was checked. */
   readonly hasStarted: boolean;
+  /** The findings, its own and the plan's, on which the rotation would block once it has started. */
+  readonly blocks: readonly string[];
 }
 
 /** One config change to validate. It builds on the previous change to the same kind of secret (CA, key or join). */
@@ -56,7 +59,8 @@ export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promi
       (value.ca && observation.store.material) ??
       (value.keys && keyContextOf(observation).record),
   );
-  if (plan.blocked !== undefined || hasStarted) return { configs: [], kubernetes: [], hasStarted };
+  const predicted = value.notes.filter(({ blocks }) => blocks).map(noteText);
+  if (plan.blocked !== undefined || hasStarted) return { configs: [], kubernetes: [], hasStarted, blocks: predicted };
   const drafts = [...(await caDrafts(cluster, plan)), ...(await keyDrafts(cluster, plan)), ...joinDrafts(plan)];
   const configs: ConfigResult[] = [];
   for (const node of withoutSetAside(observation).machines) {
@@ -70,9 +74,13 @@ export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promi
     view: cluster.view,
     request: { targets: value.targets.filter(isCaTarget), restartWorkloads: spec.restartWorkloads },
     plan: { ...value.ca, podsToRestart: workloads },
+    operation: observation.operation,
     now: cluster.clock.now(),
   });
-  return { configs, kubernetes, hasStarted };
+  // A node that is not expected to reboot is neither cordoned nor drained.
+  const reached = kubernetes.filter(({ change }) => value.reboots.atLeast > 0 || !['cordon', 'drain'].includes(change));
+  const blocks = [...predicted, ...reached.filter((each) => each.blocks).map(kubeDryRunText)];
+  return { configs, kubernetes, hasStarted, blocks };
 }
 
 async function caDrafts({ store, clock }: ClusterContext, { value }: RotationPlan): Promise<Draft[]> {

@@ -4,7 +4,7 @@ import { fromKubeconfig, readApiServerHealth } from '../../../pkg/kube/index.ts'
 import { locate, userEndpoint } from '../../engine/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { someNames } from '../../rotation/names.ts';
-import { type Draft, type Note, notes } from '../../rotation/notes.ts';
+import { blocking, type Draft, type Note, notes } from '../../rotation/notes.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
@@ -59,7 +59,7 @@ async function closedPorts(
   machines: Machines,
   targets: readonly CaTarget[],
   { unreachableEndpoints, reboots }: OperationSpec,
-): Promise<string[]> {
+): Promise<Draft[]> {
   const found = await view.unreachableEndpoints(machines.map(locate), targets);
   if (found.length === 0) return [];
   const places = found.map(({ where }) => where);
@@ -72,7 +72,9 @@ async function closedPorts(
     return [`${closed} These are verified indirectly, from what each node reports.${unspared}`];
   const isEtcdHidden = found.some(({ port }) => port === 2379 || port === 2380);
   return [
-    `${closed} With --unreachable-endpoints hold, the rotation blocks in Finalizing until these ports are open.${unspared}`,
+    blocking(
+      `${closed} With --unreachable-endpoints hold, the rotation blocks in Finalizing until these ports are open.${unspared}`,
+    ),
     ...(isEtcdHidden
       ? ['Without a direct check of etcd, each control plane reboots three times instead of twice.']
       : []),

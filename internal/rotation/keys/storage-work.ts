@@ -5,6 +5,8 @@ export interface StorageFindings {
   readonly problem?: NonNullable<KeyRotationStatus['storageCheck']>['problem'];
   readonly kms?: NonNullable<KeyRotationStatus['storageCheck']>['kms'];
   readonly warnings: readonly string[];
+  /** Those of the warnings that predict a block. */
+  readonly blocking?: readonly string[];
   readonly measured?: StorageMeasure;
 }
 

@@ -3,7 +3,10 @@ import { apiAnswers } from '../../support/api-answers.ts';
 import { RELEASES } from '../../support/released-ichor.ts';
 import { aLab, bindWebRole, CURRENT, SLOWER_RESTARTS } from './released-lab.ts';
 
-/** The commands that each release added, in an order in which they can run. Each exits with 0 unless it names a code. */
+/**
+ * The commands that each release added, in an order in which they can run. Each exits with 0 unless it names a code. A
+ * second code is that of the releases up to 0.13.0.
+ */
 const COMMANDS_SINCE = {
   fa625ab: [],
   '049db94': [
@@ -23,7 +26,7 @@ const COMMANDS_SINCE = {
   ],
   ef8b4d6: [
     'cluster rotate --all --compromised --dry-run',
-    'cluster rotate --all --exclude-node nobody --dry-run',
+    ['cluster rotate --all --exclude-node nobody --dry-run', 4, 0],
     ['cluster rotate', 2],
     ['cluster rotate --all', 3],
     'cluster access',
@@ -77,9 +80,9 @@ export function sameAnswers(commit: (typeof RELEASES)[number], released: () => s
     const differences = [];
     const commands = RELEASES.slice(0, RELEASES.indexOf(commit) + 1).flatMap((each) => COMMANDS_SINCE[each]);
     for (const command of commands) {
-      const [line, code = 0] = [command].flat();
+      const [line, code = 0, earlierCode = code] = [command].flat();
       const [before, now] = await Promise.all([theirs.ask(released(), line), ours.ask(CURRENT, line)]);
-      if (before.code !== code || now.code !== code)
+      if (before.code !== earlierCode || now.code !== code)
         differences.push(`${line}: exit codes ${before.code} and ${now.code}: ${before.stderr}${now.stderr}`);
       differences.push(...missingFrom(fieldsOf(now.json), fieldsOf(before.json)).map((each) => `${line}: ${each}`));
     }

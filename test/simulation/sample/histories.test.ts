@@ -157,7 +157,7 @@ describe('a cluster with older or custom settings', () => {
       ['--to own.yaml', 'w1 lists the new kubernetes CA before the current one'],
       ['--only cluster-identity', 'needs both an ID and a secret'],
     ]) {
-      expect(exited(await ichor(`cluster rotate ${options} --dry-run`))).toMatch(
+      expect(exited(await ichor(`cluster rotate ${options} --dry-run`), 'refused')).toMatch(
         new RegExp(`cannot start: .*${cause}`),
       );
       const start = await ichor(`cluster rotate ${options} --yes`);

@@ -178,7 +178,7 @@ describe('the plan of a key rotation', () => {
   ])('refuses an API server with incompatible extraArgs: %s', async (args, message) => {
     const { ichor } = await withApiServerArgs(args);
 
-    expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain(message);
+    expect(exited(await ichor('cluster rotate-key --dry-run'), 'refused')).toContain(message);
   });
 
   it('accepts a separate etcd for an unencrypted resource, and warns about options that have no effect', async () => {
@@ -203,7 +203,7 @@ describe('an etcd object encrypted with a key that the API servers do not have',
     addSecrets(world, 1, retired);
     addSecrets(world, 1, { ...OLD, secret: 'unknown' });
 
-    expect(exited(await ichor('cluster rotate-key --dry-run'))).toMatch(
+    expect(exited(await ichor('cluster rotate-key --dry-run'), 'refused')).toMatch(
       /a retired key secretbox:key2 that the API servers no longer have: \/registry\/secrets\/default\/secret-3.*ichor etcd reencrypt/s,
     );
     expect(exited(await ichor('etcd reencrypt --dry-run'), 'check-failed')).toContain('Would re-encrypt');

@@ -20,7 +20,9 @@ describe('a leak response that cannot rotate every secret', () => {
     spoil(world.find('cp2'));
     const inOrder = new RegExp(`${cure}.*other secrets.*stays leaked: \\w`, 's');
 
-    const { blocked } = JSON.parse(exited(await ichor('cluster rotate --all --compromised --dry-run -o json')));
+    const { blocked } = JSON.parse(
+      exited(await ichor('cluster rotate --all --compromised --dry-run -o json'), 'refused'),
+    );
     const refused = await ichor('cluster rotate --all --compromised --yes');
     const { next } = JSON.parse((await ichor('cluster status -o json')).stdout);
 
@@ -34,7 +36,9 @@ describe('a leak response that cannot rotate every secret', () => {
   it('gives the cure for KubeSpan first, and does not let a slow cure delay the other secrets', async () => {
     const { ichor } = await aCluster(3, { kubeSpan: true });
 
-    const { blocked } = JSON.parse(exited(await ichor('cluster rotate --all --compromised --dry-run -o json')));
+    const { blocked } = JSON.parse(
+      exited(await ichor('cluster rotate --all --compromised --dry-run -o json'), 'refused'),
+    );
 
     expect(blocked.remedies.map(({ description }) => description)).toEqual([
       expect.stringContaining('--accept-mesh-interruption'),

@@ -86,7 +86,7 @@ describe('ichor cluster rotate-key', () => {
     ]);
     expect(exited(await ichor('cluster rotate-key --restart-workloads --dry-run'))).toContain('rolling has no effect');
 
-    const cas = exited(await ichor('cluster rotate-ca --restart-workloads --drain never --dry-run'));
+    const cas = exited(await ichor('cluster rotate-ca --restart-workloads --drain never --dry-run'), 'check-failed');
     expect(cas).toMatch(/cannot be restarted now.*blocks.*default\/Deployment\/web \(PodDisruptionBudget web/);
     expect(cas).toContain('default/Deployment/web: restart-workload: PodDisruptionBudget web');
     expect(cas).toContain('--drain has no effect');

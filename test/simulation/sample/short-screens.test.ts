@@ -72,7 +72,10 @@ it.each([
 
   const run = await ichor(`cluster rotate --only ${target} --restart-policy ${policy} --dry-run -o json`);
 
-  const shop = JSON.parse(exited(run)).plan.workloads.find(({ owner }) => owner === 'default/Deployment/shop');
+  // Under `rolling`, Vault's update strategy would block the rotation.
+  const shop = JSON.parse(exited(run, policy === 'rolling' ? 'check-failed' : 'ok')).plan.workloads.find(
+    ({ owner }) => owner === 'default/Deployment/shop',
+  );
   expect([shop.verdict, 'step' in shop]).toEqual([verdict, verdict === 'yours']);
   expect(run.stdout).not.toMatch(/"brief"/);
 });

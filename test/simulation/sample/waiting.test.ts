@@ -70,7 +70,7 @@ describe('three silent endpoints', () => {
     ['cluster status', 'unreachable'],
     ['cluster status --k8s-endpoint https://api.example:6443', 'unreachable'],
     ['etcd backup now', 'unreachable'],
-    ['config apply --dry-run', 'ok'],
+    ['config apply --dry-run', 'refused'],
   ])('cost %s at most three timeouts in a row', async (line, exit) => {
     const { ichor, silentTalos } = await aCluster(3);
 

@@ -157,7 +157,7 @@ it.each(['', ' --compromised'])('asks to correct a mistyped worker, not to rotat
   const { ichor } = await aCluster(1, { workers: 1 });
   const command = `cluster rotate --only etcd-encryption,talos-token --exclude-node w01${leak}`;
 
-  const { blocked } = JSON.parse(exited(await ichor(`${command} --dry-run -o json`)));
+  const { blocked } = JSON.parse(exited(await ichor(`${command} --dry-run -o json`), 'refused'));
   const result = await ichor(`${command} --yes`);
 
   expect(blocked.possible).toEqual(['etcd-encryption']);

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { storeConfiguration } from '../../../internal/simulator/index.ts';
+import { aCaCluster } from './ca-cluster.ts';
+import { exited } from './cli-cluster.ts';
+
+/** A cluster whose application has a pod on every node, under a budget that allows no eviction. */
+async function aStrictCluster(controlPlanes = 1) {
+  const cluster = await aCaCluster(controlPlanes, { workers: 1 });
+  const { deployments } = cluster.world.kubernetes.workloads;
+  const web = deployments.find(({ name }) => name === 'web');
+  Object.assign(web, { replicas: controlPlanes + 1, minAvailable: controlPlanes + 1 });
+  await cluster.sleep(30_000);
+  return cluster;
+}
+
+it('exits with 11 only if a budget would block this operation', async () => {
+  const { run } = await aStrictCluster();
+  const dryRun = (options: string) => run(`cluster rotate --dry-run -o json --only ${options}`);
+
+  for (const options of ['etcd', 'kubernetes --restart-policy rolling'])
+    expect(JSON.parse(exited(await dryRun(options), 'check-failed')).blocked.message).toMatch(
+      /PodDisruptionBudget.*web/,
+    );
+  for (const options of [
+    'talos',
+    'etcd --skip-workload default/web',
+    'etcd --drain never',
+    'etcd,kubernetes --compromised',
+    'kubernetes --restart-policy rolling --skip-workload default/web',
+    'service-account --restart-policy rolling',
+  ])
+    expect(JSON.parse(exited(await dryRun(options))).blocked, options).toBeNull();
+});
+
+it('exits with 11 if a budget would block the reboot of a repair', async () => {
+  const { run, world, sleep } = await aCaCluster(3, { workers: 1 });
+  const [node] = world.planes();
+  const old = node.config;
+  exited(await run('cluster rotate --only etcd --yes --settle 1s'));
+  storeConfiguration(world, node, old, { staged: false });
+  const web = world.kubernetes.workloads.deployments.find(({ name }) => name === 'web');
+  Object.assign(web, { replicas: 8, minAvailable: 8 });
+  await sleep(30_000);
+
+  expect(exited(await run('config apply --dry-run'), 'check-failed')).toMatch(/would start, and then block.*web/s);
+  exited(await run('config apply --dry-run --skip-reboots'));
+});
