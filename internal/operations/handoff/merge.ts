@@ -75,7 +75,8 @@ async function mergeTalos(path: string, added: string, knownCas: readonly string
   refuseRehearsal(fresh.endpoints[0], adminContextOf(into)?.endpoints ?? [], path);
   const { text, context } = updateTalosconfig(into, fresh);
   const read = (each: string | undefined) => talosContexts(contextsOf({ ...into, text: each }));
-  const outdated = outdatedContexts({ before: read(into.text), after: read(text), fresh: read(added) }, knownCas);
+  const contexts = { before: read(into.text), after: read(text), source: read(added) };
+  const outdated = outdatedContexts(contexts, fresh.credentials.certificate, knownCas);
   return {
     file: withOutdated(fileOf(path, context, contextsOf(into).context), outdated),
     text: withSelectedContext(text, context),
@@ -124,10 +125,10 @@ async function mergeKube(paths: readonly string[], added: string, knownCas: read
   const contexts = {
     before: await kubeContexts(files),
     after: await kubeContexts(written),
-    fresh: await kubeContexts([{ path: target.path, entries: source }]),
+    source: await kubeContexts([{ path: target.path, entries: source }]),
   };
   // kubectl shows the files as one, so the first result names the outdated contexts of all.
-  const outdated = outdatedContexts(contexts, knownCas);
+  const outdated = outdatedContexts(contexts, fresh.certificate, knownCas);
   return merged.map((each, index) => (index === 0 ? { ...each, file: withOutdated(each.file, outdated) } : each));
 }
 

@@ -69,3 +69,23 @@ it('names a talosconfig context with a lesser role', async () => {
 
   expect(await outdatedIn([{}], { talosconfig })).toEqual([['reader'], undefined]);
 });
+
+it('names a dead context that the merged files have too', async () => {
+  const admin = parseTalosconfig(await aTalosconfig(talos, MADE_AT), 'talosconfig');
+  const credentials = await issueLeaf(oldTalos, talosAdminProfile({ now: MADE_AT, roles: ['os:reader'] }));
+  const reader = { ...admin.contexts[admin.context], trust: [oldTalos.certificate], credentials };
+  const kube = parse(await kubeconfig(current));
+  const dead = parse(await kubeconfig(old, { name: 'dead' }));
+  for (const list of ['clusters', 'users', 'contexts']) kube[list].push(...dead[list]);
+  // A user that a context of another cluster shares is not renewed.
+  kube.contexts.push({ name: 'elsewhere', context: { cluster: 'other', user: dead.users[0].name } });
+  const talosconfig = writeTalosconfig({ ...admin, contexts: { ...admin.contexts, reader } });
+  using home = aFolder();
+  const env = { KUBECONFIG: join(home.path, 'kube'), TALOSCONFIG: join(home.path, 'talos') };
+  writeFileSync(env.TALOSCONFIG, talosconfig);
+  writeFileSync(env.KUBECONFIG, stringify(kube));
+
+  const merged = await mergeIntoHome(home.path, { talosconfig, kubeconfig: stringify(kube) }, known, env);
+
+  expect(merged.map(({ outdated }) => outdated)).toEqual([['reader'], expect.arrayContaining(['admin@dead'])]);
+});

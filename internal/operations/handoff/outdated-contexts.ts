@@ -12,16 +12,22 @@ export interface ContextAccess {
   readonly client: Certificate | undefined;
 }
 
-/** The contexts of the user's files before and after a merge, and those of the new credentials. */
-export type Contexts = Readonly<Record<'before' | 'after' | 'fresh', readonly ContextAccess[]>>;
+/** The contexts of the user's files before and after a merge, and those of the file that was merged. */
+export type Contexts = Readonly<Record<'before' | 'after' | 'source', readonly ContextAccess[]>>;
 
 /**
  * The contexts that still depend on a replaced CA of this cluster after a merge: it signed their client certificate, or
  * they trust no newer one. The contexts from before the merge supply the certificates of those CAs.
+ *
+ * @param admin the merged certificate. Only it shows which CA is current: its file may have outdated contexts too.
  */
-export function outdatedContexts({ before, after, fresh }: Contexts, knownCas: readonly string[]): string[] {
-  const known = [...before, ...fresh].flatMap(({ trust }) => trust).filter((ca) => knownCas.includes(ca.fingerprint));
-  const current = known.filter((ca) => fresh.some(({ client }) => isSignedBy(client, ca)));
+export function outdatedContexts(
+  { before, after, source }: Contexts,
+  admin: Certificate,
+  knownCas: readonly string[],
+): string[] {
+  const known = [...before, ...source].flatMap(({ trust }) => trust).filter((ca) => knownCas.includes(ca.fingerprint));
+  const current = known.filter((ca) => isSignedBy(admin, ca));
   const replaced = known.filter((ca) => !isAmong(ca, current));
   const trusts = ({ trust }: ContextAccess, cas: readonly Certificate[]): boolean =>
     trust.some((ca) => isAmong(ca, cas));
