@@ -233,3 +233,19 @@ it.each([
     algorithms,
   );
 });
+
+it.each([
+  ['cp1.yaml', 'typed'],
+  ['cp1.yaml', 'legacy'],
+  ['w1.yaml', 'typed'],
+] as const)('names a redacted %s (%s), and how to go on', async (file, shape) => {
+  using folder = aFolder();
+  await writeCluster(folder.path, { 'cp1.yaml': 'cp1', 'w1.yaml': 'w1' }, shape);
+  const path = join(folder.path, file);
+  writeFileSync(path, readFileSync(path, 'utf8').replaceAll(/^( +(?:token|secret)): .+/gm, "$1: '******'"));
+
+  await assert.rejects(readRehearsal({ from: folder.path, replaceKeys: true, credentials: {} }), {
+    message: `${path} has redacted secrets, so no node can run it`,
+    advice: 'Replace it with the original, or move it out of the directory.',
+  });
+});

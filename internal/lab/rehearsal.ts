@@ -158,9 +158,28 @@ async function configurationsIn(directory: string): Promise<Found[]> {
       () => hostnameOf(text),
       ({ message }) => new LabError('directory', `${file} ${message}`),
     );
-    found.push({ file, text, view: readMachineConfig(text, file), hostname });
+    found.push({ file, text, view: viewOf(text, file), hostname });
   }
   return found;
+}
+
+function viewOf(text: string, file: string): MachineConfigView {
+  try {
+    return readMachineConfig(text, file);
+  } catch (error) {
+    refuseRedacted(text, file);
+    throw error;
+  }
+}
+
+/** Talos redacts a secret as asterisks or REDACTED, and as the base64 of that where the field takes base64. */
+function refuseRedacted(text: string, file: string): void {
+  if (!/^ {1,8}(token|key): ["']?(\*{3}|<?redacted|KioqKioq|UkVEQUNURUQ)/im.test(text)) return;
+  throw new LabError(
+    'directory',
+    `${file} has redacted secrets, so no node can run it`,
+    'Replace it with the original, or move it out of the directory.',
+  );
 }
 
 function hostnameOf(text: string): string {
@@ -171,7 +190,8 @@ function hostnameOf(text: string): string {
 }
 
 /** Rejects a config from another cluster, because the lab's credentials could not reach such a node. */
-function checkFits({ bundle, path }: BundleDocument, { file, view }: Found): void {
+function checkFits({ bundle, path }: BundleDocument, { file, text, view }: Found): void {
+  refuseRedacted(text, file);
   const found = view.talos.issuing ?? view.talos.accepted[0];
   if (found?.fingerprint === bundle.talos.certificate.fingerprint) return;
   throw new LabError(

@@ -108,7 +108,11 @@ describe('talosconfig', () => {
 
   it.each([
     ['', 'talosconfig file: is empty; expected "context" and "contexts"'],
-    ['hello', 'talosconfig file: is empty; expected "context" and "contexts"'],
+    ['hello', 'talosconfig file: is not a YAML mapping; expected "context" and "contexts"'],
+    [
+      btoa('context: a\ncontexts: {}\n').replace(/.{8}/g, '$&\n'),
+      'talosconfig file: is base64. Decode it with base64 -d',
+    ],
     ['contexts: {a: 1}', 'talosconfig file: context "a" is not a mapping'],
     ['a: [', 'talosconfig file: is not valid YAML (bad indent) at line 1'],
   ])('rejects empty or malformed content with a one-line error (%j)', (text, message) => {

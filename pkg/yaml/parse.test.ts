@@ -29,6 +29,9 @@ describe('parseYaml', () => {
     ['a duplicate key', () => '1: a\n"1": b', 'duplicate key) at line 2'],
     ['a code fence', () => '```yaml\na: 1\n```', 'starts with a Markdown code fence'],
     ['a non-breaking space', () => 'a:\u00A01\nb: 2', 'has a non-breaking space after a colon at line 1'],
+    ['a Terraform object', () => '{\n  "certs" = {\n    "os" = "a"\n  }\n}\n', 'terraform output -json NAME'],
+    ['a list of Terraform outputs', () => 'ip = "a"\nmachine_secrets = <sensitive>\n', 'terraform output -json NAME'],
+    ['a Terraform string', () => '<<EOT\ncontext: a\ncontexts: {}\n\nEOT\n', 'terraform output -raw NAME'],
     ['a bad merge key', () => '<<: 1', 'a merge key does not refer to a mapping'],
   ])('refuses oversized or malformed YAML and explains why: %s', (_name, text, message) => {
     expect(() => parseYaml(text())).toThrow(message);

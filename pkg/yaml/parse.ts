@@ -18,7 +18,7 @@ export function parseDocuments(text: string, schema: YamlSchema = 'core'): Docum
   let first: YamlError | undefined;
   const refuse: Refuse = (problem, offset) => {
     // Keep the first error, because the YAML composer catches it and reports it again for each enclosing collection.
-    first ??= new YamlError(pasteProblem(text, offset) ?? problem, lineAt(text, offset));
+    first ??= hclError(text) ?? new YamlError(pasteProblem(text, offset) ?? problem, lineAt(text, offset));
     throw first;
   };
   const documents: Document.Parsed[] = [];
@@ -37,6 +37,8 @@ export function parseDocuments(text: string, schema: YamlSchema = 'core'): Docum
 /** Parses a file of at most one document. @throws {YamlError} */
 export function parseOneDocument(text: string, schema: YamlSchema = 'core'): Document.Parsed | undefined {
   const [first, second] = parseDocuments(text, schema);
+  const hcl = isScalar(first?.contents) ? hclError(text) : undefined;
+  if (hcl !== undefined) throw hcl;
   if (second !== undefined)
     throw new YamlError('has an unexpected second YAML document', lineAt(text, second.range[0]));
   return first;
@@ -103,6 +105,14 @@ function pasteProblem(text: string, offset: number): string | undefined {
   if (text.startsWith('```')) return 'starts with a Markdown code fence';
   const isNear = text.slice(Math.max(0, offset - 80), offset + 80).includes(':\u00A0');
   return isNear ? 'has a non-breaking space after a colon' : undefined;
+}
+
+/** `terraform output` prints HCL unless it gets a flag. Depending on its values, YAML refuses that or sees one string. */
+function hclError(text: string): YamlError | undefined {
+  if (!/^\s*(<<EOT\s|(\{\s*)?"?[\w-]+"? += )/.test(text)) return undefined;
+  return new YamlError(
+    'is HCL, not YAML or JSON. Use terraform output -json NAME for secrets, and terraform output -raw NAME for a config',
+  );
 }
 
 function invalid(code: string): string {
