@@ -58,7 +58,11 @@ export function placeOfMachineSecrets({ fields }: FileContents): Field | undefin
 /** Reads past syntax errors, because the owner needs the variables of a damaged file too. */
 function fieldsIn(text: string): Field[] {
   const fields: Field[] = [...text.matchAll(ASSIGNMENT)].map((match) => match.slice(1));
-  for (const document of parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' })) {
+  for (const document of parseAllDocuments(text.replace(/\r\n?/g, '\n'), {
+    schema: 'failsafe',
+    uniqueKeys: false,
+    logLevel: 'silent',
+  })) {
     visit(document, {
       Pair(_index, pair, parents) {
         const { value } = pair;
