@@ -97,6 +97,8 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   }
   if (isWrongNameError(error))
     return 'The CA matches this node. Change the endpoint in the talosconfig, or the names in the certificate.';
+  if ('endpointAdvice' in error)
+    return `Check that the control planes are running, and that this host can reach their TCP port 50000. ${error.endpointAdvice}`;
   if (kind === 'unreachable') {
     return 'Check the endpoints in the talosconfig, that the node is running, and that this host can reach its TCP port 50000.';
   }

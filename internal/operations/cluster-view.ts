@@ -4,7 +4,7 @@ import type { Clock } from '../../pkg/clock/index.ts';
 import { listNodes } from '../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate } from '../../pkg/pki/index.ts';
-import { addressOfEndpoint } from '../../pkg/talos/index.ts';
+import { addressOfEndpoint, isTalosError } from '../../pkg/talos/index.ts';
 import type { OnActivity } from '../engine/activity.ts';
 import { expiredCas, expiryText, replacingWords } from '../engine/expired-cas.ts';
 import {
@@ -24,9 +24,11 @@ import {
 } from '../engine/index.ts';
 import { observeOperation } from '../engine/tracks.ts';
 import type { StrayNode } from '../rotation/membership/participation.ts';
+import { ROLE_LABEL } from '../rotation/membership/role-labels.ts';
 import { describeStrays } from '../rotation/membership/strays.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { ClusterStore } from '../store/index.ts';
+import { movedEndpointsAdvice } from './endpoint-advice.ts';
 import { OperationError } from './error.ts';
 import type { KubeconfigText } from './handoff/kubeconfig-text.ts';
 
@@ -112,7 +114,7 @@ export function createClusterView({ store, connections, clock, endpoints: given,
       if (list.machines.length > 0) return list.machines;
       await refuseExpired();
       // Repeat the call to get the original error, because callers use its kind to decide whether to wait.
-      await session.anyKube([{ name: address, address }], (client) => listNodes(client));
+      await session.anyKube([{ name: address, address }], (client) => listNodes(client)).catch(withEndpointAdvice);
       // The repeated call succeeded, so the API server has recovered. List again, unless this was the last attempt.
       if (attempt === LISTINGS)
         throw new OperationError(
@@ -120,6 +122,12 @@ export function createClusterView({ store, connections, clock, endpoints: given,
           list.incomplete ?? describeStrays(list.strays) ?? 'Kubernetes lists no Node',
         );
     }
+  }
+
+  /** If no Node was ever listed, the calls went to the endpoints. The error keeps its kind, because callers retry by it. */
+  function withEndpointAdvice(error: unknown): never {
+    const isStored = given === undefined && session.network.nodes.size === 0 && isTalosError(error, 'unreachable');
+    throw isStored ? Object.assign(error, { endpointAdvice: movedEndpointsAdvice(store) }) : error;
   }
 
   async function refuseExpired(): Promise<void> {
@@ -135,9 +143,12 @@ export function createClusterView({ store, connections, clock, endpoints: given,
   }
 
   async function identity(): Promise<ClusterIdentity> {
-    const config = await firstAnswer(await controlPlanes(), (machine) =>
+    const all = await machines();
+    const planes = all.filter(({ role }) => role === 'controlplane');
+    // If no Node has the label, the status and the plan must get far enough to name the nodes that lack it.
+    const config = await firstAnswer(planes.length > 0 ? planes : all, (machine) =>
       session.talos(machine, async (client) => (await client.configuration('active')).config.expose()),
-    );
+    ).catch(withEndpointAdvice);
     const { clusterName, endpoint } = readMachineConfig(config, 'the configuration of a control plane');
     return { name: clusterName ?? 'cluster', endpoint };
   }
@@ -152,7 +163,9 @@ export function createClusterView({ store, connections, clock, endpoints: given,
     clusterName: async () => (await identity()).name,
     talosCa: async () => (await store.readState()).bundle.talos.certificate,
     issueKubeconfig: (planes) =>
-      firstAnswer(planes, (machine) => session.talos(machine, (client) => client.kubeconfig())),
+      firstAnswer(planes, (machine) => session.talos(machine, (client) => client.kubeconfig())).catch(
+        withEndpointAdvice,
+      ),
     unreachableEndpoints: (machines, targets) =>
       unreachableEndpoints({ connections: session.connections, machines, targets }),
     async kubeletsOfCa(machines) {
@@ -171,7 +184,11 @@ export async function firstAnswer<Machine, T>(
   machines: readonly Machine[],
   ask: (machine: Machine) => Promise<T>,
 ): Promise<T> {
-  let last: unknown = new OperationError('unreachable', 'no control plane was found');
+  let last: unknown = new OperationError(
+    'unreachable',
+    `no control plane was found: no Node has the label ${ROLE_LABEL}`,
+    `Add it to each control plane: kubectl label node NAME ${ROLE_LABEL}=`,
+  );
   for (const machine of machines) {
     try {
       return await ask(machine);

@@ -128,6 +128,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly unfit?: string;
   /** Why single CAs in it cannot be rotated. */
   readonly unfitFor?: Readonly<Partial<Record<CaTarget, string>>>;
+  /** Its config gives it the other role than the label of its Node does. */
+  readonly hasOtherRole?: true;
   /** The kube-apiserver port in the node's config. Control planes only. */
   readonly apiServerPort?: number;
   readonly pki: PkiReading;
@@ -365,6 +367,8 @@ export interface Observation extends ClientObservation {
   readonly clocksDiffer?: true;
   /** Node objects that have no machine of their own. Those that block the operation also make the list incomplete. */
   readonly strayNodes?: readonly StrayNode[];
+  /** If `machines` has only the control planes: the other nodes that may be control planes without the label. */
+  readonly unlabelled?: readonly MachineObservation[];
   /**
    * The machines that discovery lists but that have no Node. Unknown if discovery does not even list the known
    * machines.

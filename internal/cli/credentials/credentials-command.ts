@@ -31,6 +31,7 @@ import { readerAdvice } from '../readers.ts';
 import { acknowledgeOnly } from './acknowledge-only.ts';
 import { handOffLines, switchQuestion } from './hand-off-text.ts';
 import { switchedLines } from './switched.ts';
+import { checkGivenEndpoints } from './unsaved-endpoints.ts';
 
 /** `ichor cluster credentials` */
 export async function showCredentials(invocation: Invocation): Promise<ExitName> {
@@ -47,6 +48,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
   });
   const restoredFrom = await restore(invocation, { cluster, view });
   await checkLiveName(expectedName(cluster, invocation), view);
+  await checkGivenEndpoints(invocation, cluster, view);
   const operation = await operationUnderWay(cluster.store);
   const acknowledging = flag(options, 'acknowledge');
   const action = acknowledging ? 'acknowledge' : flag(options, 'merge') ? 'merge' : 'renew';

@@ -5,10 +5,12 @@ import { createClusterView } from '../../operations/cluster-view.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
+import { departedEndpointWarnings } from '../../operations/stored-endpoints.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, locationOf, openTarget } from '../open-target.ts';
 import { announceActivity } from '../progress/activity.ts';
+import { warningsField } from '../readers.ts';
 import { outcomeLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
 import { custodyOf } from './custody.ts';
@@ -35,11 +37,13 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const reported = cluster.kind === 'controller' ? believedStatus(cluster.resource, clock.now()) : undefined;
   const isOutdated = live.findings.some(({ kind }) => kind === 'StoreOutdated');
   const custody = await custodyOf(invocation, cluster, isOutdated);
+  const warnings = await departedEndpointWarnings(store, view);
   const status = {
     ...live,
     ...(reported && withStaleness(live, reported)),
     directory: cluster.directory,
     ...custody.value,
+    ...warningsField(...warnings),
     ...(cluster.kind === 'controller' && {
       talosCluster: {
         name: cluster.store.name,
@@ -63,6 +67,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     statusText(status, { location: locationOf(cluster), drift, verbose: output.verbose }),
     ...(mayRenew ? await renewalLines(invocation, cluster, status.credentials) : []),
     ...custody.lines,
+    ...warnings.map((line) => `Warning: ${line}`),
     ...checks.map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings }),
     ...failureLines(invocation, status).map((line) => `${failed ? 'Check failed' : 'Warning'}: ${line}`),

@@ -24,6 +24,7 @@ import { isRunning } from '../operation/order.ts';
 import { trackKeyChanges } from './key-history.ts';
 import { type ClusterKeys, loadKeys, secretVerdict } from './keys.ts';
 import { followNodes, readNodes } from './nodes.ts';
+import type { Nodes } from './status.ts';
 import { type ClusterFacts, statusOf } from './summary.ts';
 
 /** Reads a cluster's Secrets, operations and nodes, and writes its status. */
@@ -54,6 +55,7 @@ export async function refresh(
   const status = { ...statusOf(cluster, facts), staleAt, observedInputs, activeOperation: running?.metadata.name };
   await objectsOf(context.client, TALOS_CLUSTER, metadata.namespace).replaceStatus(cluster, status);
   announce(context, cluster, status.conditions);
+  announceEndpoints(context, cluster, nodes);
 
   const { historyLimit } = cluster.spec;
   if (historyLimit === undefined || keys === undefined || running !== undefined) return;
@@ -90,6 +92,21 @@ async function operationsOf(
   const cached = operations.ofCluster(metadata);
   if (strandedRecords(Object.keys(keys?.files ?? {}), cached.filter(isRunning)).length === 0) return cached;
   return listForCluster(objectsOf<OperationResource>(client, TALOS_OPERATION, metadata.namespace), metadata.name);
+}
+
+/** How long Kubernetes keeps an Event by default. */
+const EVENT_TTL_MS = 3_600_000;
+
+/** The last Event about the endpoints of each TalosCluster, by UID. */
+const announced = new Map<string, { readonly note: string; readonly at: number }>();
+
+/** Keeps a Warning Event while an endpoint is gone. It is no condition, because the cluster is healthy. */
+function announceEndpoints({ events, clock }: ControllerContext, cluster: TalosCluster, nodes: Nodes): void {
+  const [note, at, { uid }] = [nodes.endpointWarning, clock.now(), cluster.metadata];
+  for (const [key, last] of announced) if (at - last.at >= EVENT_TTL_MS) announced.delete(key);
+  if (note === undefined || announced.get(uid)?.note === note) return;
+  announced.set(uid, { note, at });
+  events.record(cluster, { type: 'Warning', reason: 'EndpointGone', note });
 }
 
 /** Records one Warning Event for each new reason. A running rotation does not count as a fault. */

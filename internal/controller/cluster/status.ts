@@ -21,6 +21,8 @@ export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplet
   readonly rebootRequired?: readonly string[];
   /** The encryption config of each control plane, `undefined` where it could not be read. */
   readonly layouts?: readonly (EncryptionLayout | undefined)[];
+  /** The warning about endpoints whose nodes have left. */
+  readonly endpointWarning?: string | undefined;
 }
 
 const WARNING_DAYS = 90;

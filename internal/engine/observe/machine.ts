@@ -33,7 +33,7 @@ import { readApiServerContainers, serviceOf } from './processes.ts';
 import type { RebootRiskReader } from './reboot-risks.ts';
 import { readConfigFile, readSavedConfig } from './saved-config.ts';
 import { lacksServingCertificate, usesServerTlsBootstrap } from './serving-certificate.ts';
-import type { ConfigReader, ReplacedCas } from './standing.ts';
+import type { ConfigReader, ReadConfig, ReplacedCas } from './standing.ts';
 import { readVirtualIp } from './virtual-ip.ts';
 
 /** The input for observing one node. */
@@ -134,6 +134,7 @@ async function readTalos(
     ...(await readSavedConfig(client, { ...active, digest }, file)),
     standing,
     ...(unfit === undefined ? {} : { unfit }),
+    ...(hasOtherRole(machine, read) && { hasOtherRole: true }),
     ...(read.unfitFor && { unfitFor: read.unfitFor }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
@@ -150,6 +151,11 @@ async function readTalos(
     ...(plane === undefined ? {} : { etcdService: serviceOf(services, 'etcd'), ...plane }),
     ...(isPlane && talosHas(version.tag, 'etcdRestartsItself') && (await readAfterEtcdRestart(client, read.etcdCas))),
   };
+}
+
+/** An endpoint that stands in for a Node has no label. */
+function hasOtherRole({ node, role }: ListedMachine, config: ReadConfig): boolean {
+  return node !== undefined && config.role !== role;
 }
 
 /**

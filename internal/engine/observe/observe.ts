@@ -6,6 +6,7 @@ import { needsOf } from '../../rotation/ca/needs.ts';
 import { isKnown, type KnownMachine } from '../../rotation/context.ts';
 import { hasDroppedOldCas } from '../../rotation/membership/exclusions.ts';
 import { isDispensable, type StrayNode, withValidExclusions } from '../../rotation/membership/participation.ts';
+import { mayLackLabel } from '../../rotation/membership/role-labels.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { blocksNothing } from '../../rotation/queue.ts';
@@ -147,6 +148,8 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     return isDispensable(operation, machine) ? memory.sparingly(machine, () => lookAt(machine)) : lookAt(machine);
   }
   const machines = memory.readyTimes(await Promise.all(inScope.map(read)));
+  const suspects = list.machines.filter((each) => !inScope.includes(each) && mayLackLabel(each.name, machines));
+  const unlabelled = await Promise.all(suspects.map(lookAt));
   noteBoots(memory.workloads, machines);
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
   const kubernetes = await observeKubernetes({
@@ -193,6 +196,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     ...(incomplete === undefined ? {} : { machinesIncomplete: incomplete }),
     ...(list.clocksDiffer && { clocksDiffer: true }),
     ...(list.strays.length > 0 && { strayNodes: list.strays }),
+    ...(unlabelled.length > 0 && { unlabelled }),
     ...(unlisted === undefined ? {} : { unlisted }),
     ...(refusals === undefined ? {} : { refusals }),
   };

@@ -26,6 +26,7 @@ export interface ReadConfig {
   /** The first problem that keeps Ichor from editing this config, with its field and line. */
   readonly unfit?: string;
   readonly unfitFor?: NonNullable<MachineConfigView['unfitFor']>;
+  readonly role: MachineConfigView['role'];
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
@@ -100,11 +101,12 @@ function readOf(
   config: OpenMachineConfig,
   expected: Expected,
 ): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps'> {
-  const { problems, apiServerPort, clusterName, endpoint, etcd, unfitFor } = config.view();
+  const { problems, apiServerPort, clusterName, endpoint, etcd, unfitFor, role } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;
   const host = URL.parse(endpoint ?? '')?.host;
   return {
+    role,
     cluster: { clusterName, endpoint },
     ...(host && { endpointHost: splitAddress(host, 0).host }),
     standing: configStandings(config, expected),

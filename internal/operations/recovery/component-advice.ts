@@ -8,9 +8,10 @@ export const STALE_SERVICES =
 const MEMBERSHIP =
   "Compare talosctl etcd members with the control planes. Let a new one finish joining. If a member's machine is gone for good, remove the member with talosctl etcd remove-member.";
 
-/** What to do about a fault of etcd, if there is one. */
-export function etcdAdvice({ etcd = [], unreadPlanes = [], incomplete, addresses }: Compared): string | undefined {
-  if (etcd.length === 0) return undefined;
+/** What to do about a fault of etcd, or about a label that makes its members differ from the control planes. */
+export function etcdAdvice(compared: Compared): string | undefined {
+  const { etcd = [], wrongLabels = [], unreadPlanes = [], incomplete, addresses } = compared;
+  if (etcd.length === 0) return wrongLabels[0]?.cure;
   const sick = etcd.flatMap(({ kind, node }) => (kind === 'member' && node ? [node] : []));
   if (sick.length === 0) return etcd.some(({ kind }) => kind === 'alarm') ? adviceFor('EtcdAlarm') : MEMBERSHIP;
   const nodes = addressesOf(sick, addresses);

@@ -63,6 +63,7 @@ function nodeFindings(nodes: Compared): Finding[] {
     }),
     ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
+    ...(nodes.wrongLabels ?? []).map(({ node, message }): Finding => ({ kind: 'NotReady', message, nodes: [node] })),
     ...(nodes.etcd ?? []).map(
       ({ node, ...fault }): Finding => ({ ...fault, kind: 'NotReady', ...(node && { nodes: [node] }) }),
     ),

@@ -4,6 +4,7 @@ import { mayBeRestarting, mayBeRestartingEtcd } from '../../rotation/broken.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../../rotation/context.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { etcdIsWhole, memberFault } from '../../rotation/gates/etcd-is-whole.ts';
+import { wrongLabels } from '../../rotation/membership/role-labels.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import type { Components, EtcdFault } from './facts.ts';
@@ -86,6 +87,8 @@ function memberFaults(asked: readonly KnownMachine[]): EtcdFault[] {
 function etcdFaults(observation: Observation, asked: readonly KnownMachine[]): EtcdFault[] {
   const faults = memberFaults(asked);
   if (faults.length > 0 || observation.machinesIncomplete !== undefined) return faults;
+  // A wrong label has its own finding, and makes the members differ from the control planes.
+  if (wrongLabels(observation).length > 0) return [];
   const cutOff = new Set(observation.machines.map(({ name }) => name));
   for (const { name } of asked) cutOff.delete(name);
   const blocker = etcdIsWhole({ ...contextOf(observation), cutOff });

@@ -1,5 +1,6 @@
 import { type KeptOptions, TARGETS, type TalosOperation, type Target } from '../../../api/v1alpha1/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
+import type { WrongLabel } from '../../rotation/membership/role-labels.ts';
 import type { Drift } from '../../rotation/repair/model.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
@@ -59,6 +60,7 @@ export interface Compared extends Components {
   readonly untrusted: readonly string[];
   readonly controlPlanes: readonly string[];
   readonly workers: readonly string[];
+  readonly wrongLabels?: readonly WrongLabel[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete?: string | undefined;
   /** Whether no node and no endpoint answers at all. */

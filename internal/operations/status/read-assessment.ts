@@ -1,10 +1,11 @@
-import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Assessment, NextStep, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { OnActivity } from '../../engine/activity.ts';
 import { unrepairedDrift } from '../../engine/history/unrepaired-drift.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
+import { wrongLabels } from '../../rotation/membership/role-labels.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { hasRefusedSource, isRefused } from '../../rotation/queue.ts';
 import { isOutOfReach } from '../../rotation/remedies/nodes.ts';
@@ -14,6 +15,7 @@ import { readKnowledge } from '../../store/knowledge.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
 import { factsOf } from '../admission/facts.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import { movedEndpointsAdvice } from '../endpoint-advice.ts';
 import { draftOperation, isStoppedBeforeStart, operationUnderWay } from '../operations.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from '../recovery/inspect.ts';
 import { nextStep } from '../recovery/next-step.ts';
@@ -91,6 +93,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     ...(running ? componentsDuring(seen, running) : componentsOf(seen)),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
+    wrongLabels: wrongLabels(seen),
     incomplete: seen.machinesIncomplete,
     isUnreachable: answering.length > 0 && isOutOfReach({ machines: answering }),
     leftOut: leftOutOf(operations, observation.machines),
@@ -116,9 +119,18 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     idleStep(idle, stored, compared) ||
     (others.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared))) ||
     workloadStep;
-  const next = step && { ...step, description: withProxyAdvice(step.description, compared.incomplete) };
+  const next = step && {
+    ...step,
+    description: withProxyAdvice(withEndpoints(step, store, compared), compared.incomplete),
+  };
   const assessment = { ...ofWorkloads, findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure, judged: judged.operations };
+}
+
+/** If not even an endpoint answers, the control planes may have been replaced. */
+function withEndpoints({ description, args }: NextStep, store: ClusterStore, nodes: Compared): string {
+  const isLost = nodes.isUnreachable && nodes.incomplete !== undefined && args === undefined;
+  return isLost ? `${description} ${movedEndpointsAdvice(store)}` : description;
 }
 
 /** The step for an idle operation, unless the cluster has findings besides the leak that this operation declared. */

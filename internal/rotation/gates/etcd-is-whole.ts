@@ -1,5 +1,6 @@
 import { type Context, controlPlanes, firstAnswer, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { blamingLabel } from '../membership/role-labels.ts';
 import type { EtcdReading, MachineObservation } from '../observation.ts';
 
 /**
@@ -7,6 +8,10 @@ import type { EtcdReading, MachineObservation } from '../observation.ts';
  * node's own health comes first, so that the message names the unhealthy one. Members are compared by ID.
  */
 export function etcdIsWhole(context: Context): Blocker | undefined {
+  return blamingLabel(context.observation, firstFault(context));
+}
+
+function firstFault(context: Context): Blocker | undefined {
   const members: Member[] = [];
   const asked = controlPlanes(context).filter((machine) => !context.cutOff?.has(machine.name));
   const left = controlPlanes(context).length - asked.length;

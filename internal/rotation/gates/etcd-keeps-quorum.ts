@@ -1,6 +1,7 @@
 import { type Context, controlPlanes } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { vacancyOf } from '../membership/retirements.ts';
+import { blamingLabel } from '../membership/role-labels.ts';
 import { rebootsControlPlanes } from '../track.ts';
 
 /**
@@ -9,6 +10,10 @@ import { rebootsControlPlanes } from '../track.ts';
  * control plane is allowed; the plan says that its API is unavailable while it reboots.
  */
 export function etcdKeepsQuorum(context: Context): Blocker | undefined {
+  return blamingLabel(context.observation, wrongCount(context));
+}
+
+function wrongCount(context: Context): Blocker | undefined {
   const count = controlPlanes(context).length;
   if (count === 0) return { reason: 'MachineListIncomplete', message: 'no control plane was found' };
   if (count % 2 === 1) return undefined;

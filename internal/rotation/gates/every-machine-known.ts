@@ -1,6 +1,7 @@
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { wrongExclusion } from '../membership/exclusions.ts';
+import { blamingLabel } from '../membership/role-labels.ts';
 import type { MachineObservation } from '../observation.ts';
 
 /** Nothing is changed, and nothing counts as verified, while a node cannot be read. */
@@ -22,7 +23,8 @@ function firstUnknown({ observation }: Context): Blocker | undefined {
   const incomplete = message === undefined ? undefined : ({ reason: 'MachineListIncomplete', message } as const);
   // Report a Node that has no machine first, because it also explains the error from the machine that took its address.
   if (machinesIncomplete !== undefined && strayNodes.length > 0) return incomplete;
-  return machines.map(whyUnknown).find((each) => each !== undefined) ?? incomplete;
+  const unknown = machines.map(whyUnknown).find((each) => each !== undefined);
+  return unknown ?? (hasPlane ? incomplete : blamingLabel(observation, incomplete));
 }
 
 /** Why a machine could not be read. Each reason calls for a different action from the user. */

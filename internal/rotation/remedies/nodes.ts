@@ -24,7 +24,7 @@ import { forUnusableTalosCa, wouldLoseTalosApi } from './talos-api.ts';
 
 export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
 
-const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the talosconfig's endpoints, or with the controller spec.endpoints of the TalosCluster.`;
+const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
 
 /** Whether no node answers. The cause is then more likely on the way to the cluster than on every node. */
 export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boolean {
