@@ -1,7 +1,7 @@
-import { createPublicKey, hash, type KeyObject, verify } from 'node:crypto';
+import { createPublicKey, hash, type KeyObject } from 'node:crypto';
 import { parseAllDocuments } from 'yaml';
 import { talosMinor } from '../../pkg/machineconfig/index.ts';
-import { parseServiceAccountKey, type ServiceAccountKey, signToken } from '../../pkg/pki/index.ts';
+import { parseServiceAccountKey, type ServiceAccountKey, signToken, verifiesToken } from '../../pkg/pki/index.ts';
 import { type StorageKey, storageRulesOf } from './encryption.ts';
 import { KUBERNETES_VERSION } from './kube/nodes.ts';
 import type { ApiReply, ApiRequest } from './kube/request.ts';
@@ -112,13 +112,5 @@ const publicKeyOf = once((pem) => {
 
 /** Whether one of the API server's service-account keys signed this token. The claims are not checked. */
 function isSignedFor(server: ApiServer, token: string): boolean {
-  const [header, claims, signature = ''] = token.split('.');
-  return publicKeysOf(server).some((key) =>
-    verify(
-      'sha256',
-      Buffer.from(`${header}.${claims}`),
-      { key, dsaEncoding: 'ieee-p1363' },
-      Buffer.from(signature, 'base64url'),
-    ),
-  );
+  return publicKeysOf(server).some((key) => verifiesToken(key, token));
 }

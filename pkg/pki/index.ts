@@ -90,6 +90,6 @@ export {
 } from './service-account-key.ts';
 export type { NameParts } from './sign.ts';
 export { everyKeyType, trusting } from './tls-options.ts';
-export { claimsOf, isTokenOf, jwkFingerprint, signToken, type Token } from './token.ts';
+export { claimsOf, isTokenOf, jwkFingerprint, signToken, type Token, verifiesToken } from './token.ts';
 export { type VerifyOptions, type VerifyReason, type VerifyResult, verifyChain } from './verify.ts';
 export { type KeyUsageName, readX509, type X509Fields } from './x509-fields.ts';

@@ -1,4 +1,4 @@
-import { createPublicKey, type JsonWebKeyInput, sign, verify } from 'node:crypto';
+import { createPublicKey, type JsonWebKeyInput, type KeyObject, sign, verify } from 'node:crypto';
 import { type Fingerprint, sha256 } from './certificate.ts';
 import { keyObjectOf } from './private-key.ts';
 import { Secret } from './secret.ts';
@@ -13,15 +13,14 @@ const CURVE_ALGORITHMS: Readonly<Record<string, string>> = {
   secp521r1: 'ES512',
 };
 
-function schemeOf({ privateKey }: ServiceAccountKey) {
-  const key = keyObjectOf(privateKey);
+function schemeOf(key: KeyObject) {
   const alg = CURVE_ALGORITHMS[key.asymmetricKeyDetails?.namedCurve ?? ''] ?? 'RS256';
   return { alg, digest: `sha${alg.slice(2)}`, key: { key, dsaEncoding: 'ieee-p1363' as const } };
 }
 
 /** Signs claims as kube-apiserver would with this key. */
 export function signToken(claims: object, signer: ServiceAccountKey): Token {
-  const { alg, digest, key } = schemeOf(signer);
+  const { alg, digest, key } = schemeOf(keyObjectOf(signer.privateKey));
   const kid = Buffer.from(signer.fingerprint, 'hex').toString('base64url');
   const signed = [{ alg, kid }, claims]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
@@ -31,8 +30,13 @@ export function signToken(claims: object, signer: ServiceAccountKey): Token {
 
 /** Whether this key signed the token. The claims are not checked. */
 export function isTokenOf(token: Token, signer: ServiceAccountKey): boolean {
-  const [header, claims, signature = ''] = token.expose().split('.');
-  const { digest, key } = schemeOf(signer);
+  return verifiesToken(keyObjectOf(signer.privateKey), token.expose());
+}
+
+/** As {@link isTokenOf}, for a verifier that may have only the public key. */
+export function verifiesToken(verifier: KeyObject, token: string): boolean {
+  const [header, claims, signature = ''] = token.split('.');
+  const { digest, key } = schemeOf(verifier);
   return verify(digest, Buffer.from(`${header}.${claims}`), key, Buffer.from(signature, 'base64url'));
 }
 
