@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { aClient, aServerLeaf, aTalosCa, aTalosServer } from '../../test/builders/talos-server.ts';
-import { type CertificateAndKey, toPkcs8 } from '../pki/index.ts';
+import { type CertificateAndKey, issueLeaf, toPkcs8 } from '../pki/index.ts';
 import { isClockError, isWrongNameError } from './errors.ts';
 import { createTalosMachine, probeTls, proveRefused, TalosError, type TlsProbeOptions } from './index.ts';
 import { clockFailure } from './transport/connection.ts';
@@ -187,14 +187,30 @@ describe('certificate validity errors', () => {
 });
 
 describe('connection failures that are unrelated to trust', () => {
+  async function anOpenServer(cn: string) {
+    const served = await issueLeaf(await aTalosCa(), { subject: { cn }, usages: ['server'], now: Date.now() });
+    return aMachine({ served, demandsClientCertificate: false });
+  }
+
   it('a node in maintenance mode is recognized, and no request is sent to it', async () => {
     const ca = await aTalosCa();
-    const machine = await aMachine({ demandsClientCertificate: false });
+    const machine = await anOpenServer('maintenance-service.talos.dev');
 
     const error = await call(machine, { trust: [ca], credentials: await aClient(ca) });
 
     expect(error).toMatchObject({ kind: 'maintenance', outcome: 'not-done' });
     expect(machine.received).toEqual([]);
+  });
+
+  it.each(['kube-apiserver', 'TRAEFIK DEFAULT CERT'])('%s is not taken for the Talos API', async (name) => {
+    const ca = await aTalosCa();
+    const server = await anOpenServer(name);
+
+    const error = await call(server, { trust: [ca], credentials: await aClient(ca) });
+
+    expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
+    expect(String(error)).toMatch(new RegExp(`is not the Talos API.*50000.*CN=${name}`));
+    expect(server.received).toEqual([]);
   });
 
   it('a closed port is reported as unreachable, with "connection refused"', async () => {

@@ -38,10 +38,8 @@ export function openConnection(endpoint: Endpoint, identity: Identity, signal: A
     if (refusal === undefined) return tls;
     const [served] = servedChain(tls);
     reset();
-    if (serverRefusal(refusal) === 'unknown-authority' && (await acceptsAnyone(endpoint, signal))) {
-      const detail = 'the node is in maintenance mode and has no configuration; nothing was sent';
-      throw new TransportFailure('maintenance', 'not-done', detail);
-    }
+    if (serverRefusal(refusal) === 'unknown-authority' && (await acceptsAnyone(endpoint, signal)))
+      throw openToAnyone(served);
     throw untrustedServer(refusal, served, identity.trust, endpoint);
   }).catch((error: unknown) => {
     throw clockFailure(error, identity, Date.now()) ?? error;
@@ -197,7 +195,17 @@ function untrustedServer(
   return new TransportFailure('untrusted-server', 'not-done', detail, coded(code));
 }
 
-/** Whether the node accepts a client without a certificate, as it does only in maintenance mode. Sends no request. */
+/** Talos admits anyone only in maintenance mode, and then serves this name. kube-apiserver always admits anyone. */
+function openToAnyone(served: Certificate | undefined): TransportFailure {
+  if (served?.subject === 'CN=maintenance-service.talos.dev') {
+    const detail = 'the node is in maintenance mode and has no configuration; nothing was sent';
+    return new TransportFailure('maintenance', 'not-done', detail);
+  }
+  const detail = `this endpoint is not the Talos API, whose usual port is 50000: the server identifies itself as ${JSON.stringify(served?.subject ?? '')}`;
+  return new TransportFailure('unreachable', 'not-done', detail);
+}
+
+/** Whether the server accepts a client without a certificate. Sends no request. */
 async function acceptsAnyone(endpoint: Endpoint, signal: AbortSignal): Promise<boolean> {
   const context = secureContext([], undefined);
   const secure = async (socket: Socket): Promise<TLSSocket> =>
