@@ -24,7 +24,10 @@ export async function guardBackups(
   for (const folder of new Set([directory, ...folders]))
     for (const name of await trackedBelow(folder, BACKUP_PATTERNS).catch(() => [])) tracked.add(join(folder, name));
   const unignored = new Set<string>();
-  for (const path of paths.filter((each) => !tracked.has(each)))
-    if ((await visibleToGit(dirname(path), [basename(path)]).catch(() => [])).length > 0) unignored.add(path);
+  const untracked = paths.filter((each) => !tracked.has(each));
+  for (const [folder, files] of Map.groupBy(untracked, (path) => dirname(path))) {
+    const names = files.map((path) => basename(path));
+    for (const name of await visibleToGit(folder, names).catch(() => [])) unignored.add(join(folder, name));
+  }
   return { tracked: [...tracked], unignored: [...unignored] };
 }
