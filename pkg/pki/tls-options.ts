@@ -39,38 +39,47 @@ export function everyKeyType(): Pick<SecureContextOptions, 'sigalgs'> {
 /** The DER of `[0] version 3`, and of the extension `basicConstraints: CA:TRUE`. */
 const VERSION_3 = Buffer.from('a003020102', 'hex');
 const IS_CA = Buffer.from('300c0603551d13040530030101ff', 'hex');
+/** The DER of OpenSSL's trust settings `serverAuth` and `clientAuth`. */
+const TRUSTED_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
 
 const anchors = new WeakMap<Certificate, string>();
 
 function anchorOf(certificate: Certificate): string {
-  const anchor = anchors.get(certificate) ?? (isOnlyGoCa(certificate) ? plainCopy(certificate) : certificate.pem);
+  const anchor = anchors.get(certificate) ?? writeAnchor(certificate);
   anchors.set(certificate, anchor);
   return anchor;
 }
 
 /**
- * Whether Go takes this certificate as a CA where OpenSSL may not: it is from before X.509 version 3, has a malformed
- * extension that Go skips, or allows any extended key usage.
+ * OpenSSL does not count "any extended key usage" as a usage, so such an anchor gets its uses as trust settings. They
+ * follow the certificate and leave it unchanged, so a server whose own certificate is the anchor still matches it.
  */
-function isOnlyGoCa(certificate: Certificate): boolean {
-  return mayIssue(certificate) && (allowsAny(certificate) || !new X509Certificate(certificate.der).ca);
+function writeAnchor(certificate: Certificate): string {
+  const copy = isOnlyGoCa(certificate) ? plainCopy(certificate) : undefined;
+  if (fieldsOf(certificate).extendedKeyUsages?.includes(EXTENDED_KEY_USAGES.any))
+    return writePemBlock('TRUSTED CERTIFICATE', Buffer.concat([copy ?? certificate.der, TRUSTED_FOR_TLS]));
+  return copy === undefined ? certificate.pem : writePemBlock('CERTIFICATE', copy);
 }
 
-function allowsAny(certificate: Certificate): boolean {
-  return fieldsOf(certificate).extendedKeyUsages?.includes(EXTENDED_KEY_USAGES.any) === true;
+/**
+ * Whether Go takes this certificate as a CA where OpenSSL may not: it is from before X.509 version 3, or has a
+ * malformed extension that Go skips.
+ */
+function isOnlyGoCa(certificate: Certificate): boolean {
+  return mayIssue(certificate) && !new X509Certificate(certificate.der).ca;
 }
 
 /**
  * The certificate in version 3, with only the extensions that identify it or limit it in Go. That voids its signature,
  * which nobody checks on a trust anchor.
  */
-function plainCopy(certificate: Certificate): string {
+function plainCopy(certificate: Certificate): Uint8Array {
   const [body, ...signature] = childrenOf(readDer(certificate.der)[0]);
   const parts = childrenOf(body);
   const { extensions } = fieldsOf(certificate);
   const limits: readonly string[] = [EXTENSIONS.subjectKeyId, EXTENSIONS.basicConstraints, NAME_CONSTRAINTS];
   const isKept = ({ oid, critical }: ExtensionField): boolean =>
-    oid === EXTENSIONS.extendedKeyUsage ? !allowsAny(certificate) : critical || limits.includes(oid);
+    oid === EXTENSIONS.extendedKeyUsage || critical || limits.includes(oid);
   const written = parts.filter(({ tag }) => tag === 0xa3).flatMap((list) => childrenOf(childrenOf(list)[0]));
   const kept = extensions.flatMap((extension, index) => (isKept(extension) ? (written[index]?.whole ?? []) : []));
   const copy = writeDer(
@@ -79,5 +88,5 @@ function plainCopy(certificate: Certificate): string {
     ...parts.filter(({ tag }) => tag !== 0xa0 && tag !== 0xa3).map(({ whole }) => whole),
     writeDer(0xa3, writeDer(0x30, ...(certificate.isCa ? kept : [IS_CA]))),
   );
-  return writePemBlock('CERTIFICATE', writeDer(0x30, copy, ...signature.map(({ whole }) => whole)));
+  return writeDer(0x30, copy, ...signature.map(({ whole }) => whole));
 }
