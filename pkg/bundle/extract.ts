@@ -4,12 +4,13 @@ import type { SecretsBundle } from './bundle.ts';
 import { differingTargets, secretsFingerprint } from './difference.ts';
 import { type BundleDocument, documentOf } from './document.ts';
 import { BundleError } from './error.ts';
-import { bundlePartsOf } from './from-config.ts';
+import { bundlePartsOf, pemsInConfig } from './from-config.ts';
 import { locateBundle } from './locate.ts';
+import { checkNewPems, type WrittenPems } from './new-pems.ts';
 import { type OpenBundleOptions, openFile } from './open-file.ts';
 import { bundleFromParts } from './parts.ts';
 import { isMaskedOutput, SHOW_SECRETS, secretsInStack } from './pulumi.ts';
-import { lacksIdentity, readBundle } from './read.ts';
+import { lacksIdentity, pemsInBundle, readBundle } from './read.ts';
 import { type SavedConfig, savedConfigs, separateObjects } from './saved-config.ts';
 import { decodeFile, parseSource } from './source.ts';
 import { parseStateJson, type StateSecrets, secretsInState } from './terraform.ts';
@@ -49,6 +50,7 @@ export interface Extracted {
 
 interface Candidate extends BundleSource, Pick<Extracted, 'config'> {
   readonly bundle: SecretsBundle;
+  readonly pems: readonly WrittenPems[];
   readonly isInUse?: boolean | undefined;
 }
 
@@ -65,14 +67,18 @@ export async function extractBundle(bytes: Uint8Array, options: ExtractOptions):
   const all = candidatesIn(decodeFile(plain, path), options);
   const candidates = resource === undefined ? all : named(all, resource, path);
   if (candidates.length === 0) {
-    return { document: documentOf({ path, plain, protection, original: bytes }), source: { kind: 'bundle' } };
+    const document = documentOf({ path, plain, protection, original: bytes });
+    if (successorOf) checkNewPems(successorOf, document.bundle, bundleIn(plain, path).pems);
+    return { document, source: { kind: 'bundle' } };
   }
   const {
     bundle,
+    pems,
     config,
     isInUse: _isInUse,
     ...source
   } = successorOf ? successor(candidates, successorOf, options) : choose(candidates, trust, path);
+  if (successorOf) checkNewPems(successorOf, bundle, pems);
   const document = documentOf({
     path,
     plain: bundleFromParts(bundle, { path }).expose(),
@@ -138,7 +144,7 @@ function fromState(kind: 'terraform' | 'pulumi', secrets: readonly StateSecrets[
     kind,
     resource,
     isInUse,
-    bundle: bundleIn(
+    ...bundleIn(
       Buffer.from(text ?? ''),
       `${path} (${resource ?? (kind === 'pulumi' ? 'machineSecrets' : 'machine_secrets')})`,
     ),
@@ -146,7 +152,12 @@ function fromState(kind: 'terraform' | 'pulumi', secrets: readonly StateSecrets[
 }
 
 function fromConfig(config: string, path: string): Candidate {
-  return { kind: 'machine-config', bundle: bundlePartsOf(config, path), config: Secret.of('machine-config', config) };
+  return {
+    kind: 'machine-config',
+    bundle: bundlePartsOf(config, path),
+    pems: pemsInConfig(config, path),
+    config: Secret.of('machine-config', config),
+  };
 }
 
 /**
@@ -171,7 +182,8 @@ function fromOtherBundle(text: string, { path, successorOf }: ExtractOptions): C
   if (!isPulumi && !lacksIdentity(place)) return [];
   // Do not fill in a missing cluster identity in a bundle to rotate to: the cluster must end up with exactly the
   // secrets that the user supplied.
-  return [{ kind: isPulumi ? 'pulumi' : 'bundle', bundle: readBundle(place, { fillsIdentity: !successorOf }) }];
+  const bundle = readBundle(place, { fillsIdentity: !successorOf });
+  return [{ kind: isPulumi ? 'pulumi' : 'bundle', bundle, pems: pemsInBundle(place) }];
 }
 
 /** Cluster API's Talos bootstrap provider keeps the bundle under the key `bundle` of the Secret `CLUSTER-talos`. */
@@ -189,7 +201,7 @@ function fromSecrets(secrets: readonly unknown[], path: string): Candidate[] {
   return limited(found, path).map(({ bytes, resource }) => ({
     kind: 'cluster-api',
     resource,
-    bundle: bundleIn(bytes, `${path} (bundle)`),
+    ...bundleIn(bytes, `${path} (bundle)`),
   }));
 }
 
@@ -198,8 +210,9 @@ function limited<T>(bundles: readonly T[], path: string): readonly T[] {
   throw new BundleError('malformed', { path }, `exceeds the limit of ${MAX_CLUSTERS} clusters`);
 }
 
-function bundleIn(plain: Uint8Array, path: string): SecretsBundle {
-  return documentOf({ path, plain, protection: undefined, original: undefined }).bundle;
+function bundleIn(plain: Uint8Array, path: string): Pick<Candidate, 'bundle' | 'pems'> {
+  const place = locateBundle(parseSource(decodeFile(plain, path), path));
+  return { bundle: readBundle(place), pems: pemsInBundle(place) };
 }
 
 function namesOf(candidates: readonly Candidate[]): string {

@@ -1,4 +1,5 @@
 import {
+  type CaTarget,
   type CertificateAndKey,
   certificatesInUse,
   isIntermediate,
@@ -7,8 +8,10 @@ import {
   Secret,
 } from '../pki/index.ts';
 import { parseDocuments, plainValue } from '../yaml/index.ts';
+import { CA_TARGETS } from './bundle.ts';
 import { encryptionFieldsOf } from './encryption-keys.ts';
 import { BundleError } from './error.ts';
+import type { WrittenPems } from './new-pems.ts';
 import type { BundleParts } from './parts.ts';
 import { identityOr } from './placeholders.ts';
 import { readingYaml } from './source.ts';
@@ -37,7 +40,7 @@ export function bundlePartsOf(config: string, path: string, { midRotation = fals
   const seed = {
     bootstrapToken: Secret.of('token', source.need('cluster.token')),
     trustdToken: Secret.of('token', source.need('machine.token')),
-    talos: source.authority('machine.ca'),
+    talos: source.authority('talos'),
   };
   return {
     ...seed,
@@ -47,18 +50,37 @@ export function bundlePartsOf(config: string, path: string, { midRotation = fals
       source.text('cluster.secret') ?? source.text('DiscoveryIdentityConfig.clusterSecret'),
     ),
     ...encryptionFieldsOf(source.root, seed),
-    kubernetes: source.authority('cluster.ca', 'KubeAPIServerCAConfig.issuingCA'),
-    etcd: source.authority('cluster.etcd.ca', 'EtcdCAConfig.issuingCA'),
-    aggregator: source.authority('cluster.aggregatorCA', 'KubeAggregatorCAConfig.issuingCA'),
-    serviceAccount: parseServiceAccountKey(
-      Secret.of(
-        'private-key',
-        source.pem('cluster.serviceAccount.key') ?? source.need('KubeServiceAccountConfig.issuer.privateKey'),
-      ),
-      `${path}: the service-account key`,
-    ),
+    kubernetes: source.authority('kubernetes'),
+    etcd: source.authority('etcd'),
+    aggregator: source.authority('kubernetes-aggregator'),
+    serviceAccount: parseServiceAccountKey(signerIn(source), `${path}: the service-account key`),
   };
 }
+
+/** The PEM fields of a config that {@link bundlePartsOf} reads. */
+export function pemsInConfig(config: string, path: string): WrittenPems[] {
+  const source = createSource(config, path);
+  const key = { pem: signerIn(source), at: { path, field: 'the service-account key' } };
+  return [
+    ...CA_TARGETS.map((target) => {
+      const { field, certificates, key } = source.pair(target);
+      const at = { path, field };
+      return { target, certificate: { pem: certificates, at }, key: { pem: key, at } };
+    }),
+    { target: 'service-account', key },
+  ];
+}
+
+function signerIn(source: Source): string {
+  return source.pem('cluster.serviceAccount.key') ?? source.need('KubeServiceAccountConfig.issuer.privateKey');
+}
+
+const CA_PATHS: Readonly<Record<CaTarget, readonly string[]>> = {
+  talos: ['machine.ca'],
+  kubernetes: ['cluster.ca', 'KubeAPIServerCAConfig.issuingCA'],
+  etcd: ['cluster.etcd.ca', 'EtcdCAConfig.issuingCA'],
+  'kubernetes-aggregator': ['cluster.aggregatorCA', 'KubeAggregatorCAConfig.issuingCA'],
+};
 
 interface Source {
   /** The text at a dotted path, whose first part is `machine`, `cluster` or the kind of a document. */
@@ -69,7 +91,9 @@ interface Source {
   pem(path: string): string | undefined;
   readonly root: Tree;
   /** The certificate and key at the first path that has both: `crt` in base64, or `cert` as plain PEM. */
-  authority(...paths: readonly string[]): CertificateAndKey;
+  pair(target: CaTarget): { readonly field: string; readonly certificates: string; readonly key: string };
+  /** That pair, parsed. */
+  authority(target: CaTarget): CertificateAndKey;
 }
 
 function createSource(config: string, file: string, midRotation = false): Source {
@@ -86,6 +110,14 @@ function createSource(config: string, file: string, midRotation = false): Source
   };
   const missing = (paths: readonly string[]): BundleError =>
     new BundleError('missing', { path: file, field: paths.join(' or ') }, `is missing${unknownHomes(root)}`);
+  const pair: Source['pair'] = (target) => {
+    for (const field of CA_PATHS[target]) {
+      const certificates = text(`${field}.cert`) ?? decoded(`${field}.crt`);
+      const key = text(`${field}.cert`) === undefined ? decoded(`${field}.key`) : text(`${field}.key`);
+      if (certificates !== undefined && key !== undefined) return { field, certificates, key };
+    }
+    throw missing(CA_PATHS[target]);
+  };
   return {
     text,
     pem: decoded,
@@ -95,22 +127,18 @@ function createSource(config: string, file: string, midRotation = false): Source
       if (found === undefined) throw missing(paths);
       return found;
     },
-    authority(...paths) {
-      for (const path of paths) {
-        const certificates = text(`${path}.cert`) ?? decoded(`${path}.crt`);
-        const key = text(`${path}.cert`) === undefined ? decoded(`${path}.key`) : text(`${path}.key`);
-        if (certificates === undefined || key === undefined) continue;
-        const [certificate, another] = certificatesInUse(certificates, `${file}: ${path}`);
-        const isChain = certificate && isIntermediate(certificate) && another?.subject === certificate.issuer;
-        if (certificate !== undefined && (another === undefined || midRotation || isChain))
-          return { certificate, key: keyInUse(key, `${file}: ${path}`, certificate) };
-        throw new BundleError(
-          'unsupported',
-          { path: file, field: path },
-          'holds more than one certificate: the machine is in the middle of a rotation',
-        );
-      }
-      throw missing(paths);
+    pair,
+    authority(target) {
+      const { field, certificates, key } = pair(target);
+      const [certificate, another] = certificatesInUse(certificates, `${file}: ${field}`);
+      const isChain = certificate && isIntermediate(certificate) && another?.subject === certificate.issuer;
+      if (certificate !== undefined && (another === undefined || midRotation || isChain))
+        return { certificate, key: keyInUse(key, `${file}: ${field}`, certificate) };
+      throw new BundleError(
+        'unsupported',
+        { path: file, field },
+        'holds more than one certificate: the machine is in the middle of a rotation',
+      );
     },
   };
 }

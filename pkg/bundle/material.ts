@@ -91,7 +91,7 @@ export function encodePem(pem: string): string {
 }
 
 /** Runs `read`, and adds the file, line and field to a PKI error. */
-function placed<T>(at: Place, read: () => T): T {
+export function placed<T>(at: Place, read: () => T): T {
   try {
     return read();
   } catch (cause) {

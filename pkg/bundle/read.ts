@@ -1,8 +1,9 @@
-import { actsAsCa, type CaTarget, type CertificateAndKey, Secret, type ServiceAccountKey } from '../pki/index.ts';
-import type { SecretsBundle } from './bundle.ts';
+import { actsAsCa, type CaTarget, type CertificateAndKey, Secret } from '../pki/index.ts';
+import { CA_TARGETS, type SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
 import type { BundlePlace, FieldPath } from './layout.ts';
-import { readCa, readServiceAccountKey } from './material.ts';
+import { type PlacedPem, readCa, readServiceAccountKey } from './material.ts';
+import type { WrittenPems } from './new-pems.ts';
 import { identityOr } from './placeholders.ts';
 import { lineNear, maskedValue, type Value } from './source.ts';
 import { decodeBase64, optionalValue, requiredValue } from './values.ts';
@@ -31,8 +32,21 @@ export function readBundle(place: BundlePlace, { fillsIdentity = false } = {}): 
     kubernetes: ca('kubernetes'),
     etcd: ca('etcd'),
     aggregator: ca('kubernetes-aggregator'),
-    serviceAccount: readBundleServiceAccount(place),
+    serviceAccount: readServiceAccountKey(pemValue(place, layout.serviceAccountKey)),
   };
+}
+
+/** The PEM fields of a bundle that {@link readBundle} reads. */
+export function pemsInBundle(place: BundlePlace): WrittenPems[] {
+  const { cas, serviceAccountKey } = place.layout;
+  return [
+    ...CA_TARGETS.map((target) => ({
+      target,
+      certificate: pemValue(place, cas[target].certificate),
+      key: pemValue(place, cas[target].key),
+    })),
+    { target: 'service-account', key: pemValue(place, serviceAccountKey) },
+  ];
 }
 
 /** Whether the identity is empty, as `talosctl gen secrets --from-controlplane-config` leaves it for a config without one. */
@@ -66,32 +80,21 @@ function encryptionSecret(place: BundlePlace, field: FieldPath): Secret<'encrypt
 function readBundleCa(place: BundlePlace, target: CaTarget): CertificateAndKey {
   const fields = place.layout.cas[target];
   const certificate = pemValue(place, fields.certificate);
-  const key = pemValue(place, fields.key);
-  const ca = readCa({
-    certificate: { pem: certificate.pem, at: atOf(place, certificate.value) },
-    key: { pem: key.pem, at: atOf(place, key.value) },
-  });
+  const ca = readCa({ certificate, key: pemValue(place, fields.key) });
   // A cluster runs even if nothing accepts what its aggregator CA signs.
   if (actsAsCa(ca.certificate) || target === 'kubernetes-aggregator') return ca;
-  throw failAt(
-    place,
-    certificate.value,
-  )(`the certificate ${ca.certificate.fingerprint} is not a CA (basic constraints)`);
+  const problem = `the certificate ${ca.certificate.fingerprint} is not a CA (basic constraints)`;
+  throw new BundleError('malformed', certificate.at, problem);
 }
 
-function readBundleServiceAccount(place: BundlePlace): ServiceAccountKey {
-  const { value, pem } = pemValue(place, place.layout.serviceAccountKey);
-  return readServiceAccountKey({ pem, at: atOf(place, value) });
-}
-
-function pemValue(place: BundlePlace, field: FieldPath): { value: Value; pem: string } {
+function pemValue(place: BundlePlace, field: FieldPath): PlacedPem {
   const value = requiredValue(place, field);
   const fail = failAt(place, value);
   if (value.text.startsWith('-----BEGIN')) throw fail('is raw PEM; expected base64-encoded PEM');
   const pem = decodeBase64(value.text, fail).toString('utf8');
   if (/^\*+$/.test(pem.trim())) throw maskedValue(atOf(place, value));
   if (!pem.includes('-----BEGIN')) throw fail('does not decode to PEM');
-  return { value, pem };
+  return { pem, at: atOf(place, value) };
 }
 
 function atOf(place: BundlePlace, value: Value) {

@@ -136,7 +136,8 @@ function encryptionProblems({ current, next }: Change): Found[] {
   const bytes = Buffer.from(key.expose(), 'base64');
   const held = [current.secretboxEncryptionSecret, current.aescbcEncryptionSecret];
   return [
-    keyBytesProblem(key.expose()),
+    keyBytesProblem(key.expose()) ||
+      (bytes.toString('base64') !== key.expose() && 'is not standard base64 on one line'),
     held.some((each) => each && bytes.equals(Buffer.from(each.expose(), 'base64'))) &&
       'is one of the current encryption keys. To drop the aescbc key, supply a new key',
   ];
