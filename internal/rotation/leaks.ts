@@ -8,6 +8,8 @@ export interface HeldSecret {
   readonly fingerprint: string;
   /** For a CA, the fingerprint of its certificate, which identifies it in the history. */
   readonly certificate?: string | undefined;
+  /** The fingerprint under which a release before 0.13.0 listed it, if that was another one. */
+  readonly formerly?: string | undefined;
   /** An encryption key that only decrypts. */
   readonly isReadOnly?: boolean;
 }
@@ -26,9 +28,20 @@ export function leakedTargets(replaced: readonly Target[]): readonly Target[] {
 /** The entries for the secrets in `held` that have leaked. They match by fingerprint, whatever the target. */
 export function leakedAmong(
   leaked: readonly LeakedSecret[],
-  held: readonly Pick<HeldSecret, 'fingerprint'>[],
+  held: readonly Pick<HeldSecret, 'fingerprint' | 'formerly'>[],
 ): LeakedSecret[] {
-  return leaked.filter(({ fingerprint }) => held.some((each) => each.fingerprint === fingerprint));
+  return leaked.filter(({ fingerprint }) =>
+    held.some((each) => each.fingerprint === fingerprint || each.formerly === fingerprint),
+  );
+}
+
+/** The list with today's fingerprint for each of these secrets, which is the only one that a node reports. */
+export function withCurrentFingerprints(leaked: readonly LeakedSecret[], held: readonly HeldSecret[]): LeakedSecret[] {
+  const renamed = leaked.map((entry) => {
+    const { fingerprint } = held.find(({ formerly }) => formerly === entry.fingerprint) ?? entry;
+    return { ...entry, fingerprint };
+  });
+  return mergeLeaks(renamed, []);
 }
 
 /** What a `compromised` rotation finds before it starts. */

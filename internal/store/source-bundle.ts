@@ -1,6 +1,12 @@
 import { z } from 'zod';
 import { KeptOptions, TARGETS, type TalosOperation, type Target } from '../../api/v1alpha1/index.ts';
-import { bundleFromParts, differingTargets, type SecretsBundle, secretsFingerprint } from '../../pkg/bundle/index.ts';
+import {
+  bundleFromParts,
+  differingTargets,
+  hasFingerprint,
+  type SecretsBundle,
+  secretsFingerprint,
+} from '../../pkg/bundle/index.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
 import { openPlainBundle } from './kubernetes/plain-bundle.ts';
@@ -53,7 +59,7 @@ export async function readSourceBundle(store: Reader, fingerprint: string): Prom
   if (text === undefined) throw new StoreError('missing', path, 'the copy of the source bundle is missing');
   // Accept only plain text, which is what Ichor saved. Opening a SOPS file would contact the key servers that it names.
   const { bundle } = await openPlainBundle(Buffer.from(text), { path });
-  if (secretsFingerprint(bundle) === fingerprint) return bundle;
+  if (hasFingerprint(bundle, fingerprint)) return bundle;
   throw new StoreError('malformed', path, 'does not hold the source bundle that this operation names');
 }
 
@@ -106,10 +112,10 @@ export async function readKeptOptions(store: Reader, bundle: SecretsBundle): Pro
 /** The targets whose secret in this `--to` bundle the cluster has used before, and is allowed to use again. */
 export async function readSetAside(store: Reader, source: SecretsBundle): Promise<Target[]> {
   const stored = await readTyped(store, PARTIAL_DOCUMENT, Document);
-  return (stored?.fingerprint === secretsFingerprint(source) && stored.setAside) || [];
+  return (hasFingerprint(source, stored?.fingerprint) && stored?.setAside) || [];
 }
 
 async function readCurrent(store: Reader, bundle: SecretsBundle): Promise<z.infer<typeof Document> | undefined> {
   const stored = await readTyped(store, PARTIAL_DOCUMENT, Document);
-  return stored?.bundle === secretsFingerprint(bundle) ? stored : undefined;
+  return hasFingerprint(bundle, stored?.bundle) ? stored : undefined;
 }

@@ -68,6 +68,11 @@ export function caOf(bundle: SecretsBundle, target: CaTarget): CertificateAndKey
   return target === 'kubernetes-aggregator' ? bundle.aggregator : bundle[target];
 }
 
+/** The bundle with its service-account key as its file has it, which is how releases before 0.13.0 fingerprinted it. */
+export function asWritten(bundle: SecretsBundle): SecretsBundle {
+  return { ...bundle, serviceAccount: bundle.serviceAccount.asWritten ?? bundle.serviceAccount };
+}
+
 /** Returns the bundle with the replacements applied. Writes nothing. */
 export function withReplacements(bundle: SecretsBundle, replacements: BundleReplacements): SecretsBundle {
   const { secretboxEncryptionSecret, aescbcEncryptionSecret, ...rest } = bundle;

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { type CaTarget, JOIN_TARGETS, type JoinTarget, joinFingerprints } from '../pki/index.ts';
 import {
+  asWritten,
   type BundleReplacements,
   CA_TARGETS,
   caOf,
@@ -25,6 +26,11 @@ export function differingTargets(a: SecretsBundle, b: SecretsBundle): BundleTarg
 export function secretsFingerprint(bundle: SecretsBundle): string {
   const fingerprints = secretFingerprints(bundle);
   return hash('sha256', TARGETS.map((target) => `${target} ${fingerprints[target]}\n`).join(''));
+}
+
+/** Whether a {@link secretsFingerprint} that any release has stored is this bundle's. */
+export function hasFingerprint(bundle: SecretsBundle, stored: string | undefined): boolean {
+  return [bundle, asWritten(bundle)].some((each) => secretsFingerprint(each) === stored);
 }
 
 /** The fingerprint of each secret, as the status of an operation shows it. */

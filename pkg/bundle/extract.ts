@@ -1,7 +1,7 @@
 import { type Certificate, Secret } from '../pki/index.ts';
 import { fieldAt, listAt, parseDocuments, plainValue, stringAt, YamlError } from '../yaml/index.ts';
 import type { SecretsBundle } from './bundle.ts';
-import { differingTargets, secretsFingerprint } from './difference.ts';
+import { differingTargets, hasFingerprint, secretsFingerprint } from './difference.ts';
 import { type BundleDocument, documentOf } from './document.ts';
 import { BundleError } from './error.ts';
 import { bundlePartsOf, pemsInConfig } from './from-config.ts';
@@ -238,7 +238,7 @@ function successor(
   current: SecretsBundle,
   { path, chosen }: ExtractOptions,
 ): Candidate {
-  const known = candidates.find(({ bundle }) => candidates.length === 1 || secretsFingerprint(bundle) === chosen);
+  const known = candidates.find(({ bundle }) => candidates.length === 1 || hasFingerprint(bundle, chosen));
   if (known !== undefined) return known;
   const [other, ...more] = candidates.filter(({ bundle }) => differingTargets(bundle, current).length > 0);
   if (candidates.length === 2 && more.length === 0 && other?.isInUse === false) return other;

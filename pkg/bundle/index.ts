@@ -1,6 +1,7 @@
 // The public API of this package.
 export { ageLabelOf } from './age-file.ts';
 export {
+  asWritten,
   type BundleReplacements,
   CA_TARGETS,
   caOf,
@@ -8,12 +9,16 @@ export {
   type KeyTarget,
   type SecretsBundle,
 } from './bundle.ts';
-export { differingTargets, otherThan, secretFingerprints, secretsFingerprint } from './difference.ts';
+export { differingTargets, hasFingerprint, otherThan, secretFingerprints, secretsFingerprint } from './difference.ts';
 export { type BundleDocument, openBundle } from './document.ts';
 export { type AgeCredentials, createEnvelope, type Envelope, isAgeEncrypted } from './envelope.ts';
 export { BundleError, type BundleErrorKind } from './error.ts';
 export { type BundleSource, type Extracted, extractBundle, SOURCE_KINDS } from './extract.ts';
-export { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
+export {
+  backupKey,
+  bundleFingerprint,
+  exportFingerprint,
+} from './fingerprint.ts';
 export { bundlePartsOf } from './from-config.ts';
 export {
   createJoinRotationRecord,

@@ -7,7 +7,7 @@ import {
   Secret,
   type ServiceAccountKey,
 } from '../pki/index.ts';
-import type { KeyTarget, SecretsBundle } from './bundle.ts';
+import { asWritten, type KeyTarget, type SecretsBundle } from './bundle.ts';
 import { BundleError, type Place } from './error.ts';
 import { encodePem, readServiceAccountKey } from './material.ts';
 import {
@@ -125,7 +125,9 @@ export function parseKeyRotationRecord(text: string, where: string, bundle: Secr
   checkKeyRecord(record, bundle, (target) =>
     placeOfValue(file, entryField(file, target, target === 'service-account' ? 'key' : 'secret')),
   );
-  checkChecksum(file, checksumLines(record));
+  const written = targets['service-account']?.asWritten;
+  const earlier = written && checksumLines({ ...record, targets: { ...targets, 'service-account': written } });
+  checkChecksum(file, checksumLines(record), earlier);
   return record;
 }
 
@@ -170,7 +172,8 @@ function fingerprintOfNew(record: KeyRotationRecord, target: KeyTarget): Fingerp
 }
 
 function heldBy(bundle: SecretsBundle, target: KeyTarget): Fingerprint[] {
-  if (target === 'service-account') return [bundle.serviceAccount.fingerprint];
+  if (target === 'service-account')
+    return [...new Set([bundle, asWritten(bundle)].map((each) => each.serviceAccount.fingerprint))];
   const held = encryptionSecretsOf(bundle).map(secretFingerprint);
   return held.length > 0 ? held : [NO_KEY];
 }

@@ -1,5 +1,5 @@
 import { Document } from 'yaml';
-import { caOf, type SecretsBundle } from './bundle.ts';
+import { asWritten, caOf, type SecretsBundle } from './bundle.ts';
 import { type BundleDocument, documentOf } from './document.ts';
 import { BundleError } from './error.ts';
 import { CAS_IN_FILE_ORDER, type FieldPath, type Layout, TALOSCTL_LAYOUT, TERRAFORM_LAYOUT } from './layout.ts';
@@ -19,7 +19,7 @@ export function bundleFromParts(
   parts: BundleParts,
   { path, source = path }: { readonly path: string; readonly source?: string },
 ): BundleDocument {
-  const plain = new TextEncoder().encode(renderTree(bundleFields(parts)));
+  const plain = new TextEncoder().encode(renderTree(bundleFields(asWritten(parts))));
   try {
     return documentOf({ path, plain, protection: undefined, original: undefined });
   } catch (error) {

@@ -94,8 +94,8 @@ export function placeOfValue(file: RecordFile, value: Value): Place {
 }
 
 /** Throws if the record's public values do not match its checksum: an entry was lost, added or replaced. */
-export function checkChecksum(file: RecordFile, lines: readonly string[]): void {
-  if (file.checksum.text === checksumOf(file.operation, lines)) return;
+export function checkChecksum(file: RecordFile, lines: readonly string[], earlier = lines): void {
+  if ([lines, earlier].some((each) => file.checksum.text === checksumOf(file.operation, each))) return;
   throw refuse(
     file.source,
     file.checksum,

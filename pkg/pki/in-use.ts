@@ -74,6 +74,15 @@ export function certificatesInUse(text: string, where?: string): Certificate[] {
  * @throws {PkiError} as `parsePrivateKey`.
  */
 export function keyInUse(pem: string | Secret, where?: string, certificate?: Certificate): PrivateKeyPem {
+  const key = firstKey(pem, where);
+  if (certificate === undefined) return asGoSeesIt(key);
+  if (keyFits(certificate, key)) return key;
+  const derived = asGoSeesIt(key);
+  return keyFits(certificate, derived) ? derived : key;
+}
+
+/** The key of {@link keyInUse}, with the public key that is stored in it. */
+export function firstKey(pem: string | Secret, where?: string): PrivateKeyPem {
   const text = typeof pem === 'string' ? pem : pem.expose();
   const [first] = blocksOf(text);
   if (first?.label === 'EC PARAMETERS') {
@@ -82,15 +91,11 @@ export function keyInUse(pem: string | Secret, where?: string, certificate?: Cer
   }
   const der = first && firstValue(first.bytes);
   const isPadded = first !== undefined && der !== undefined && der.length < first.bytes.length;
-  const key = parsePrivateKey(isPadded ? writePemBlock(first.label, der) : (first?.text ?? text), where);
-  if (certificate === undefined) return asGoSeesIt(key);
-  if (keyFits(certificate, key)) return key;
-  const derived = asGoSeesIt(key);
-  return keyFits(certificate, derived) ? derived : key;
+  return parsePrivateKey(isPadded ? writePemBlock(first.label, der) : (first?.text ?? text), where);
 }
 
 /** The same key, unless it stores another form of its public key than the one that Go computes. */
-function asGoSeesIt(key: PrivateKeyPem): PrivateKeyPem {
+export function asGoSeesIt(key: PrivateKeyPem): PrivateKeyPem {
   const digest = sha256(Buffer.from(key.expose()));
   if (ordinaryKeys.has(digest)) return key;
   const object = keyObjectOf(key);

@@ -1,7 +1,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { type Fingerprint, sha256 } from './certificate.ts';
 import { PkiError } from './errors.ts';
-import { keyInUse } from './in-use.ts';
+import { asGoSeesIt, firstKey } from './in-use.ts';
 import { type KeyAlgorithm, signerTypeOf } from './key-types.ts';
 import { parsePem, writePemBlock } from './pem.ts';
 import { generatePrivateKey, keyAlgorithm, keyObjectOf, writePrivateKey } from './private-key.ts';
@@ -15,6 +15,11 @@ export interface ServiceAccountKey {
   readonly publicKey: string;
   /** SHA-256 of the SubjectPublicKeyInfo. */
   readonly fingerprint: Fingerprint;
+  /**
+   * Set if the key's file stores another public key than Go computes, such as a compressed point. Releases before
+   * 0.13.0 stored the fingerprint of this form.
+   */
+  readonly asWritten?: ServiceAccountKey;
 }
 
 /** A public key from the list of accepted service-account keys in a machine config. */
@@ -43,13 +48,14 @@ export async function createServiceAccountKey(
  * @throws {PkiError} `invalid-pem` or `invalid-key`, also for a key that cannot sign tokens.
  */
 export function parseServiceAccountKey(pem: string | Secret, where?: string): ServiceAccountKey {
-  const privateKey = keyInUse(pem, where);
+  const written = firstKey(pem, where);
+  const privateKey = asGoSeesIt(written);
   const algorithm = keyAlgorithm(privateKey);
   if (!signerTypeOf(algorithm)?.serviceAccount) {
     const message = `service-account tokens are signed with RSA or ECDSA (P-256, P-384 or P-521) keys, found ${algorithm}`;
     throw new PkiError('invalid-key', message, { where });
   }
-  return serviceAccountKey(privateKey);
+  return { ...serviceAccountKey(privateKey), ...(written !== privateKey && { asWritten: serviceAccountKey(written) }) };
 }
 
 /**

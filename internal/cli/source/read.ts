@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { RotationSource, sourceName, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { secretsFingerprint } from '../../../pkg/bundle/index.ts';
+import { hasFingerprint } from '../../../pkg/bundle/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import type { Source } from '../../operations/source/targets.ts';
 import { printable } from '../../rotation/clients/printable.ts';
@@ -97,7 +97,7 @@ export async function checkSameSource(
     invocation.output.say(`note: ${messageOf(error)}. Resuming with Ichor's copy of ${sourceName(to)}`);
   });
   if (source === undefined) return;
-  if (secretsFingerprint(source.bundle) !== to.fingerprint)
+  if (!hasFingerprint(source.bundle, to.fingerprint))
     throw refusal(`${sourceName(to)} as it was at the start, and --to holds other secrets`);
   // Save the `--to` bundle again, in case the store's copy was lost before the rotation records were written.
   if (status.stage === 'Pending' && to.secretRef === undefined) await saveSourceBundle(cluster.store, source.bundle);

@@ -1,7 +1,7 @@
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { mergeChanges } from '../../rotation/history/changes.ts';
 import { missedLeaks } from '../../rotation/history/leak-order.ts';
-import { type HeldSecret, isListed, leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
+import { type HeldSecret, isListed, leakedAmong, mergeLeaks, withCurrentFingerprints } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type HistoryStore, readChanges } from '../../store/changes.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
@@ -46,10 +46,11 @@ export async function knownLeaks(
   const stored = await readLeaks(store);
   const overruled = leakedAmong(copy, upheld);
   const heard = copy.map((entry) => (overruled.includes(entry) ? { ...entry, revoked: false } : entry));
-  const leaked = mergeLeaks(stored, heard).slice(0, Math.max(stored.length, MAX_FROM_COPY));
-  const open = leaked.filter(({ revoked }) => !revoked);
-  if (open.length === 0) return leaked;
+  const merged = mergeLeaks(stored, heard).slice(0, Math.max(stored.length, MAX_FROM_COPY));
+  const open = merged.filter(({ revoked }) => !revoked);
+  if (open.length === 0) return merged;
   const bundle = secretsInBundle((await store.readState()).bundle);
+  const leaked = withCurrentFingerprints(merged, bundle);
   if (open.every(({ target }) => isListed({ leaked, bundle }, target))) return leaked;
   const history = mergeChanges(await readChanges(store, 'without-archive'), await publishedIn(session, machines));
   return mergeLeaks(leaked, missedLeaks({ leaked, bundle, history }));
@@ -74,7 +75,7 @@ export async function readExposure(
   const onNodes = found.flatMap(({ name, held = [] }) => held.map((secret) => ({ name, ...secret })));
   const byFingerprint = Map.groupBy(onNodes, ({ fingerprint }) => fingerprint);
   // Two targets may share a leaked key that is listed only once, so report it for each target that uses it.
-  const exposed = leaked.flatMap((entry) =>
+  const exposed = withCurrentFingerprints(leaked, current).flatMap((entry) =>
     [...Map.groupBy(byFingerprint.get(entry.fingerprint) ?? [], ({ target }) => target)].map(([target, holders]) => ({
       ...entry,
       target,

@@ -82,12 +82,13 @@ export function secretsInLayout(layout: EncryptionLayout): HeldSecret[] {
 
 /** The nine secrets of a bundle, and its second encryption key if it has one. */
 export function secretsInBundle(bundle: SecretsBundle): HeldSecret[] {
+  const { fingerprint, asWritten } = bundle.serviceAccount;
   return [
     ...CA_TARGETS.flatMap((target) => cas(target, [caOf(bundle, target).certificate])),
     ...[bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].flatMap((key) =>
       key ? encryptionKey(key) : [],
     ),
-    { target: 'service-account', fingerprint: bundle.serviceAccount.fingerprint },
+    { target: 'service-account', fingerprint, ...(asWritten && { formerly: asWritten.fingerprint }) },
     ...joinSecrets(joinSecretsOf(bundle)),
   ];
 }

@@ -1,4 +1,4 @@
-import { type BundleDocument, BundleError, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { asWritten, type BundleDocument, BundleError, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { StoreError } from '../error.ts';
 import { BUNDLE_FILE, isBundleFile, isRecordFile } from '../key-files.ts';
 import { backupFingerprint, bundleDigest } from './clusters.ts';
@@ -84,5 +84,6 @@ export async function documentIn(data: SecretData): Promise<BundleDocument | und
 
 /** The digests of a bundle, including the one that earlier releases stored, which leaves out the join secrets. */
 export function digestsOf(bundle: SecretsBundle): string[] {
-  return [bundleDigest(bundle), backupFingerprint(bundle).slice(0, 16)];
+  const forms = [bundle, asWritten(bundle)];
+  return [...new Set(forms.flatMap((each) => [bundleDigest(each), backupFingerprint(each).slice(0, 16)]))];
 }
