@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
-import { backupKey, createEnvelope, type SecretsBundle } from '../../pkg/bundle/index.ts';
+import { backupKey, createEnvelope, requireSealingKey, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
 
 /** The largest snapshot that is held in memory. For a larger database, the user takes a snapshot with other tools. */
@@ -37,22 +37,22 @@ export function isWhole(bytes: Uint8Array): boolean {
 
 /** Writes a snapshot encrypted with the backup key of the cluster (`age -d` opens it), mode 0600. */
 export async function sealSnapshot(bytes: Uint8Array, bundle: SecretsBundle, path: string): Promise<void> {
-  await writeFile(path, await envelopeOf(bundle).seal(bytes, path), { mode: 0o600, flag: 'wx' });
+  await writeFile(path, await envelopeOf(requireSealingKey(bundle)).seal(bytes, path), { mode: 0o600, flag: 'wx' });
 }
 
 /**
  * Decrypts a snapshot file with the bundle's backup key, and verifies its checksum. Throws if the key does not match.
  */
 export async function openSnapshot(path: string, bundle: SecretsBundle): Promise<{ whole: boolean; sha256: string }> {
-  const bytes = await envelopeOf(bundle).open(await readFile(path), path);
+  const bytes = await envelopeOf(backupKey(bundle)).open(await readFile(path), path);
   return { whole: isWhole(bytes), sha256: Buffer.from(bytes.subarray(-32)).toString('hex') };
 }
 
 /**
- * Sets up age encryption with the bundle's backup key as the passphrase. The scrypt work factor is low, because the key
+ * Sets up age encryption with a backup key as the passphrase. The scrypt work factor is low, because the key
  * is already 256 random bits.
  */
-function envelopeOf(bundle: SecretsBundle) {
-  const passphrase = Secret.of('passphrase', backupKey(bundle).expose());
+function envelopeOf(key: Secret<'backup-key'>) {
+  const passphrase = Secret.of('passphrase', key.expose());
   return createEnvelope({ passphrase, scryptWorkFactor: 10 }, { armored: false });
 }

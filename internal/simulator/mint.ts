@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
 import { type BundleDocument, bundleFromParts } from '../../pkg/bundle/index.ts';
 import {
@@ -85,7 +86,7 @@ export async function createMint(generations = 3, options: MintOptions = {}): Pr
   const born = (target: CaTarget) => caOf(target, bornWith?.(target) ?? 0);
   const parts = {
     clusterId: Buffer.alloc(32, 1).toString('base64'),
-    clusterSecret: Secret.of('cluster-secret', Buffer.alloc(32, 2).toString('base64')),
+    clusterSecret: Secret.of('cluster-secret', hash('sha256', 'cluster secret', 'base64')),
     bootstrapToken: Secret.of('token', 'abcdef.0123456789abcdef'),
     trustdToken: Secret.of('token', 'fedcba.fedcba9876543210'),
     secretboxEncryptionSecret: Secret.of('encryption-key', Buffer.alloc(32, 3).toString('base64')),

@@ -125,10 +125,11 @@ export interface ClusterStore extends DocumentStore {
   replaceBundle(expected: string, replacements: BundleReplacements): Promise<void>;
   /**
    * Archives the bundle that a rotation replaced, encrypted, or removes it. Removing an old Talos CA also marks the
-   * earlier archives as untrusted, because they may hold that CA too. Idempotent. Needs the lock.
+   * earlier archives as untrusted, because they may hold that CA too. While the cluster identity could be guessed, a
+   * plain bundle stays unarchived, until a later call archives or removes it. Idempotent. Needs the lock.
    */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
-  /** The archived bundles that can be decrypted. */
+  /** The archived bundles that can be decrypted, and those that stay unarchived. */
   readArchive(): Promise<readonly SecretsBundle[]>;
 
   /** Lists the cluster's operations, sorted by name. */

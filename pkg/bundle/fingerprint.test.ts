@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { aBundleDocument, aNewCa } from '../../test/builders/bundle.ts';
 import { createServiceAccountKey, Secret } from '../pki/index.ts';
 import { openBundle } from './document.ts';
-import { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
+import { backupKey, bundleFingerprint, exportFingerprint, sealingKey } from './fingerprint.ts';
 
 describe('bundle and export fingerprints', () => {
   // The expected values were computed from the fixture's certificates with openssl and sha256sum.
@@ -59,5 +59,25 @@ describe('the backup encryption key derived from a bundle', () => {
     const { bundle } = await openBundle(await replaced.write(), { path: 'secrets.yaml' });
 
     expect(backupKey(bundle).equals(backupKey(document.bundle))).toBe(true);
+  });
+});
+
+describe('the key for new backups and archives', () => {
+  const identity = (secret: string) => ({ clusterId: 'homelab', clusterSecret: Secret.of('cluster-secret', secret) });
+
+  it.each([
+    'changeme',
+    'a long sentence that has more than thirty-two bytes when it is decoded',
+    `${'A'.repeat(43)}=`,
+    `${'changeme'.repeat(6).slice(0, 43)}=`,
+    btoa('my-quick-brown-homelab-jumps-32!'),
+  ])('does not exist for the cluster secret %s', (secret) => {
+    expect(sealingKey(identity(secret))).toBeUndefined();
+  });
+
+  it('is the backup key for a generated secret, however its base64 is written', () => {
+    const secret = 'Th+SlSNr4aG/bjUTyHHVZOztL0zWG9M0+y1nzGgZJ38=';
+    for (const text of [secret, `${secret}\n`, Buffer.from(secret, 'base64').toString('base64url')])
+      expect(sealingKey(identity(text))?.expose()).toBe(backupKey(identity(secret)).expose());
   });
 });

@@ -30,3 +30,31 @@ export function backupKey(bundle: Pick<SecretsBundle, 'clusterId' | 'clusterSecr
   const key = hkdfSync('sha256', secret, bundle.clusterId, 'ichor backup key v1', 32);
   return Secret.of('backup-key', Buffer.from(key).toString('hex'));
 }
+
+/**
+ * The {@link backupKey} to encrypt something new with. There is none if `cluster.secret` could be guessed: Talos runs
+ * with any text there, and the key has no other secret input. What such a key already encrypts still opens.
+ */
+export function sealingKey(
+  bundle: Pick<SecretsBundle, 'clusterId' | 'clusterSecret'>,
+): Secret<'backup-key'> | undefined {
+  return looksGenerated(bundle.clusterSecret.expose()) ? backupKey(bundle) : undefined;
+}
+
+/** 32 bytes in base64, which neither repeat nor spell a text. Random bytes fail this less than once in 10^13 times. */
+function looksGenerated(base64: string): boolean {
+  if (!/^[\w+/-]{43}=?$/.test(base64.replaceAll(/\s/g, ''))) return false;
+  const bytes = Buffer.from(base64, 'base64');
+  return new Set(bytes).size >= 16 && !/^[ -~]*\s?$/.test(bytes.toString('latin1'));
+}
+
+/** Why Ichor takes no etcd snapshot of a cluster without a {@link sealingKey}. */
+export const GUESSABLE_IDENTITY =
+  'the key of a backup derives from cluster.secret, which could be guessed: it is not 32 random bytes in base64';
+
+/** As {@link sealingKey}, for a caller that has checked it. */
+export function requireSealingKey(bundle: SecretsBundle): Secret<'backup-key'> {
+  const key = sealingKey(bundle);
+  if (key === undefined) throw new Error(GUESSABLE_IDENTITY);
+  return key;
+}

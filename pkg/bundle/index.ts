@@ -18,6 +18,9 @@ export {
   backupKey,
   bundleFingerprint,
   exportFingerprint,
+  GUESSABLE_IDENTITY,
+  requireSealingKey,
+  sealingKey,
 } from './fingerprint.ts';
 export { bundlePartsOf } from './from-config.ts';
 export {

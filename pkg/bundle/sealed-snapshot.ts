@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import type { Secret } from '../pki/index.ts';
 import type { SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
-import { backupKey } from './fingerprint.ts';
+import { backupKey, requireSealingKey } from './fingerprint.ts';
 
 /** A low scrypt cost (log2) for backups. The backup key has 256 random bits, so stretching it adds nothing. */
 const SCRYPT_WORK_FACTOR = 10;
@@ -14,7 +14,7 @@ export async function* sealSnapshot(
 ): AsyncGenerator<Uint8Array> {
   const { Encrypter } = await import('age-encryption');
   const encrypter = new Encrypter();
-  encrypter.setPassphrase(backupKey(bundle).expose());
+  encrypter.setPassphrase(requireSealingKey(bundle).expose());
   encrypter.setScryptWorkFactor(SCRYPT_WORK_FACTOR);
   yield* await encrypter.encrypt(ReadableStream.from(chunks));
 }

@@ -17,9 +17,10 @@ import {
   joinSecretsOf,
   type RotationRecord,
   type SecretsBundle,
+  secretsFingerprint,
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
-import { createEncryptionKey, createServiceAccountKey, newJoinSecrets } from '../../pkg/pki/index.ts';
+import { clusterIdentity, createEncryptionKey, createServiceAccountKey, newJoinSecrets } from '../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../builders/bundle.ts';
 
 /** Two stores of the same new cluster. Only `holder` has the lock. */
@@ -121,6 +122,27 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(ids.sort()).toEqual([first.clusterId, first.clusterId, second.clusterId].sort());
     const { bundle } = await other.readState();
     expect((await readClusterIdDigests(other, bundle))[0]).toBe(clusterIdDigest(first));
+  });
+
+  it('keeps every replaced bundle while the cluster identity could be guessed, and archives them afterwards', async () => {
+    const archived = async () => (await other.readArchive()).map(secretsFingerprint).sort();
+    const newToken = (): BundleReplacements => ({ join: newJoinSecrets(['talos-token']) });
+    const replaced = [await rotate({ join: { clusterIdentity: clusterIdentity('homelab', 'changeme') } }, 'Archive')];
+    replaced.push(await rotate(newToken(), 'Archive'), await rotate(newToken(), 'Archive'));
+    await holder.settlePrevious('Archive');
+    expect(await archived()).toEqual(replaced.map(secretsFingerprint).sort());
+
+    const record = await newRecord();
+    await holder.writeRecord(record);
+    const { bundle, previous } = await other.readState();
+    expect(previous).toBeUndefined();
+    await holder.replaceBundle(bundleFingerprint(bundle), record.targets);
+    expect((await other.readState()).previous).toEqual(bundle);
+    await holder.removeRecord();
+    await holder.settlePrevious('Archive');
+
+    replaced.push(bundle, await rotate(newIdentity(), 'Archive'));
+    expect(await archived()).toEqual(replaced.map(secretsFingerprint).sort());
   });
 
   it('keeps only the etcd backup key of a leaked bundle that a rotation removes, and returns no archived bundle', async () => {

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { sealingKey } from '../../../pkg/bundle/index.ts';
 import { takeBackup } from '../../operations/backup/take.ts';
 import type { ClusterContext } from '../../operations/cluster-view.ts';
 import { changeSpec } from '../../operations/operations.ts';
@@ -37,6 +38,7 @@ export async function offerBackup(
   cluster: ClusterContext & { readonly directory: string },
 ): Promise<void> {
   if (isFreshBackup(value.lastBackupAt, cluster.clock.now()) || value.outages.length === 0) return;
+  if (sealingKey((await cluster.store.readBundle()).bundle) === undefined) return;
   const caveat = value.compromised ? ' The leaked bundle can decrypt this backup, so replace it afterwards.' : '';
   if (!(await offer(`Back up etcd first? Recommended.${caveat}`))) return;
   const { onActivity } = announceActivity(environment);

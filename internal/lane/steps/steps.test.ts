@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { openBundle } from '../../../pkg/bundle/index.ts';
+import { Secret } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { bundleFixture } from '../../../test/builders/bundle.ts';
 import { aCa } from '../../../test/builders/certificates.ts';
@@ -188,6 +189,25 @@ describe('the `ichor cluster verify` steps before and after the etcd CA rotation
         .equals(Buffer.from('age-encryption.org/v1')),
     );
     assert.deepEqual([...world.configMaps.keys()], [context.memory.configMap]);
+  });
+
+  it('write no snapshot under a cluster secret that could be guessed, and fail nothing for that', async () => {
+    await using folder = await aFolder();
+    const lane = aLane(rotateEtcd, { reports: folder.path }).context;
+    const bundle = { ...(await lane.bundle()), clusterSecret: Secret.of('cluster-secret', 'changeme') };
+    const context = { ...lane, bundle: async () => bundle };
+    const checks = createChecks();
+
+    await before.run(context, checks);
+    await etcd.run(context, checks);
+    await etcdAfter.run(context, checks);
+
+    assert.deepEqual(
+      checks.list.filter(({ ok }) => !ok),
+      [],
+    );
+    assert.match(checks.unobserved.join(), /snapshot.*cluster\.secret/);
+    assert.deepEqual(await readdir(folder.path), ['secrets.yaml']);
   });
 
   it('detect an unchanged CA, a missing ConfigMap and a snapshot that the bundle no longer decrypts', async () => {

@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { basename, join } from 'node:path';
+import { GUESSABLE_IDENTITY, sealingKey } from '../../../pkg/bundle/index.ts';
 import { openSnapshot, sealSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
 import { type Census, takeCensus, verifySnapshot } from '../../../pkg/etcd/index.ts';
 import {
@@ -28,6 +29,10 @@ import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-
 /** The maximum number of listed backups, so that the list fits into one Secret. */
 export const MAX_BACKUPS = 200;
 
+/** What to do instead of a backup, if the cluster identity could be guessed. */
+const WITHOUT_BACKUP_KEY =
+  'Use talosctl etcd snapshot, and encrypt its file yourself. To replace the cluster identity, run: ichor cluster rotate --only cluster-identity';
+
 /** The versions that a restored control plane must run. */
 export type Versions = Pick<Backup, 'talosVersion' | 'kubernetesVersion' | 'installImage'>;
 
@@ -53,6 +58,8 @@ export async function takeBackup(
 ): Promise<TakenBackup> {
   const { store, view, clock } = cluster;
   await checkAdmitted({ kind: 'backup' }, cluster);
+  if (sealingKey((await store.readBundle()).bundle) === undefined)
+    throw new OperationError('refused', GUESSABLE_IDENTITY, WITHOUT_BACKUP_KEY);
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
   const planes: readonly Plane[] = await view.controlPlanes().catch(async (error: unknown) => {
     const endpoints = await store.endpoints();

@@ -18,12 +18,13 @@ export async function backUpRegistered(
   const { copies, files } = keys ?? (await store.readKeys());
   const path = `Secret ${store.namespace}/${copies.name}`;
   const document = await openPlainBundle(Buffer.from(files[BUNDLE_FILE] ?? '', 'base64'), { path });
+  // A replaced bundle without a record is only waiting for its archive, and would make the export look unfinished.
+  const isRotating = Object.keys(files).some(isRecordFile);
   const rotation = Object.entries(files)
-    .filter(([name]) => isRotationFile(name))
+    .filter(([name]) => isRotating && isRotationFile(name))
     .map(([name, value]) => [name, decodeText(Buffer.from(value, 'base64'))] as const);
   const notes = [
-    rotation.some(([name]) => isRecordFile(name)) &&
-      'the export includes the new keys of the rotation in progress. Export again after it completes',
+    isRotating && 'the export includes the new keys of the rotation in progress. Export again after it completes',
     isOnRecoveryCopy(copies) &&
       `the Secret ${copies.name} was reverted or deleted, so these keys come from the Secret ${store.name}.recovery`,
   ].filter((note) => note !== false);

@@ -19,13 +19,13 @@ import {
   readClusterState,
   removeRecordFile,
   replaceBundleFile,
-  replacedTalosCa,
-  settlePreviousFiles,
+  unarchivedBundles,
   writeRecordFile,
 } from '../files/bundle-files.ts';
 import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from '../files/document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from '../files/file-system.ts';
 import { credentialPath, EXPORT_MARKER } from '../files/layout.ts';
+import { replacedTalosCa, settlePreviousFiles } from '../files/settle-previous.ts';
 import { readTextFile } from '../files/text-file.ts';
 import { knownCas } from '../known-cas.ts';
 import { readStraysFor } from '../lost-rotation.ts';
@@ -291,8 +291,9 @@ class DirectoryStore implements EmbeddedStore {
     });
   }
 
-  readArchive(): ReturnType<ClusterStore['readArchive']> {
-    return openArchive(this.#archive(), this, this.#bundles.credentials);
+  async readArchive(): ReturnType<ClusterStore['readArchive']> {
+    const archived = await openArchive(this.#archive(), this, this.#bundles.credentials);
+    return [...archived, ...(await unarchivedBundles(this.#bundles))];
   }
 
   async exportedKeys(): Promise<readonly string[]> {

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { type BundleDocument, backupKey, differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
@@ -8,7 +7,7 @@ import { readBackupKeys, retireBackupKey } from '../backup-keys.ts';
 import { readBundleValues } from '../changes.ts';
 import { changedMeanwhile, documentsIn } from '../documents.ts';
 import { removeFile, replaceUserFile } from '../files/atomic-file.ts';
-import { type BundleFiles, bundlePath, openAt, previousNames } from '../files/bundle-files.ts';
+import { type BundleFiles, bundlePath, openAt, unsettledBundles } from '../files/bundle-files.ts';
 import { isEncrypted } from '../files/document-files.ts';
 import { copyPath, copyPaths, hasCopy, writeCopy } from '../files/unexported-files.ts';
 import { historyForExport } from '../outdated-bundle.ts';
@@ -117,8 +116,7 @@ async function lacksExport({ at }: Keeping, document: BundleDocument): Promise<b
   const [last, values] = [await readLastExport(at), await valuesOf(document.bundle)];
   if (last !== undefined && TARGETS.every((target) => last.secrets[target] === values[target]))
     return document.encrypted && last.protection !== (await protectionOf(document));
-  const previous = await Promise.all((await previousNames(at)).map((name) => openAt(at, join(at.directory, name))));
-  return previous.some((each) => each && differingTargets(each.bundle, document.bundle).length > 0);
+  return (await unsettledBundles(at)).some((each) => differingTargets(each, document.bundle).length > 0);
 }
 
 /** Opens a copy, if the bundle covers it. One that does not open may hold anything. */

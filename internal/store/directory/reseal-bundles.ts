@@ -2,13 +2,8 @@ import { join } from 'node:path';
 import { BundleError, readersOf } from '../../../pkg/bundle/index.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { replaceFile } from '../files/atomic-file.ts';
-import {
-  archiveSuffix,
-  type BundleFiles,
-  isSealedAlike,
-  previousNames,
-  readBundleFile,
-} from '../files/bundle-files.ts';
+import { type BundleFiles, isSealedAlike, previousNames, readBundleFile } from '../files/bundle-files.ts';
+import { archiveSuffix } from '../files/settle-previous.ts';
 
 const ARCHIVED = /^(secrets-(?:revoked-)?[0-9a-f]{12})\.(?:sops\.yaml|yaml\.age)$/;
 

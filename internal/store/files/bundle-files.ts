@@ -1,15 +1,12 @@
-import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import {
   type BundleCredentials,
   type BundleDocument,
   BundleError,
   type BundleReplacements,
-  backupKey,
   bundleFingerprint,
   CA_TARGETS,
   caOf,
-  createEnvelope,
   decryptFile,
   exportFingerprint,
   joinSecretsOf,
@@ -18,16 +15,17 @@ import {
   type RotationRecord,
   readersOf,
   type SecretsBundle,
+  secretsFingerprint,
   targetsOf,
   writeRotationRecord,
 } from '../../../pkg/bundle/index.ts';
-import { joinFingerprints, Secret } from '../../../pkg/pki/index.ts';
+import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { ALL_RECIPIENTS, commandLine } from '../command-line.ts';
 import { missingBundle, StoreError } from '../error.ts';
 import { isRecordFile } from '../key-files.ts';
 import { readExport } from '../read-export.ts';
 import type { ClusterState } from '../store.ts';
-import { ensureDirectory, removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
+import { removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
 import { copyPath, writeCopy } from './unexported-files.ts';
 
 /** The last parsed files and their bytes. A file is parsed again when its bytes change. */
@@ -56,9 +54,6 @@ export interface BundleFiles extends WriteMeans {
 }
 
 const PREVIOUS = /^secrets\.previous-[0-9a-f]{12}\.yaml$/;
-
-/** The scrypt work factor for archives. It is low, because the passphrase is a derived key of 256 bits. */
-const ARCHIVE_WORK_FACTOR = 10;
 
 /** Reads the cluster's bundle. Errors: `missing`; {@link BundleError} if it is damaged or cannot be decrypted. */
 export async function readBundleFile(at: BundleFiles): Promise<BundleDocument> {
@@ -210,59 +205,6 @@ export async function resealRecordFile(at: BundleFiles): Promise<boolean> {
   return true;
 }
 
-/** Archives or removes every previous bundle that a rotation saved. See `ClusterStore.settlePrevious`. */
-export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | 'Remove'): Promise<void> {
-  const { bundle } = await readBundleFile(at);
-  for (const name of await previousNames(at)) {
-    const path = join(at.directory, name);
-    const kept = await openAt(at, path);
-    // Do not archive a copy that equals the current bundle, as after a crash between saving and replacing the bundle.
-    const isCurrent =
-      kept !== undefined &&
-      exportFingerprint(kept.bundle) === exportFingerprint(bundle) &&
-      keysName(kept.bundle) === keysName(bundle);
-    if (kept !== undefined && !isCurrent && choice === 'Archive') await archive(at, kept, bundle);
-    await removeFile(at.files, path);
-    at.cache.documents.delete(path);
-  }
-}
-
-/**
- * Whether a replaced bundle that has not yet been archived or removed has a different Talos CA from the current one.
- */
-export async function replacedTalosCa(at: BundleFiles): Promise<boolean> {
-  const { fingerprint } = (await readBundleFile(at)).bundle.talos.certificate;
-  for (const name of await previousNames(at)) {
-    const kept = await openAt(at, join(at.directory, name));
-    if (kept !== undefined && kept.bundle.talos.certificate.fingerprint !== fingerprint) return true;
-  }
-  return false;
-}
-
-/**
- * Writes a replaced bundle to `archive/`. An encrypted bundle keeps its recipients. A plain one is encrypted with the
- * current backup key: its own cluster secret may have leaked, and it may hold secrets that are still in use.
- */
-async function archive(at: BundleFiles, kept: BundleDocument, current: SecretsBundle): Promise<void> {
-  // Name the archive after the old bundle's CAs, or after its other secrets if the rotation changed no CA.
-  const name = shortName(kept.bundle) === shortName(current) ? keysName(kept.bundle) : shortName(kept.bundle);
-  const directory = join(at.directory, 'archive');
-  const path = join(directory, `secrets-${name}.${archiveSuffix(kept)}`);
-  await ensureDirectory(at.files, directory);
-  const bytes = await kept.write();
-  if (kept.encrypted) return replaceFile(at, path, bytes);
-  const credentials = {
-    passphrase: Secret.of('passphrase', backupKey(current).expose()),
-    scryptWorkFactor: ARCHIVE_WORK_FACTOR,
-  };
-  return replaceFile(at, path, await createEnvelope(credentials, { armored: true }).seal(bytes, path));
-}
-
-/** How the name of an archive ends that is encrypted like this bundle. */
-export function archiveSuffix({ encryption }: BundleDocument): string {
-  return encryption === 'sops' ? 'sops.yaml' : 'yaml.age';
-}
-
 async function readRecordFile(at: BundleFiles, document: BundleDocument): Promise<RotationRecord | undefined> {
   const path = recordPath(at);
   const bytes = await at.files.read(path);
@@ -277,14 +219,45 @@ async function readRecordFile(at: BundleFiles, document: BundleDocument): Promis
 
 /** Finds the saved previous bundle that holds the CAs which the rotation record replaces. */
 async function previousOf(at: BundleFiles, record: RotationRecord): Promise<SecretsBundle | undefined> {
-  for (const name of await previousNames(at)) {
-    const kept = await openAt(at, join(at.directory, name));
-    const isOurs = targetsOf(record.targets).every(
-      (target) => kept !== undefined && caOf(kept.bundle, target).certificate.fingerprint === record.replaces[target],
-    );
-    if (kept !== undefined && isOurs) return kept.bundle;
-  }
-  return undefined;
+  return (await unsettledBundles(at)).find((kept) =>
+    targetsOf(record.targets).every((target) => caOf(kept, target).certificate.fingerprint === record.replaces[target]),
+  );
+}
+
+/** The bundles that a rotation has replaced, if that rotation has not ended. */
+export async function unsettledBundles(at: BundleFiles): Promise<SecretsBundle[]> {
+  return (await previousFiles(at)).flatMap(({ kept, isUnarchived }) => (isUnarchived ? [] : kept.bundle));
+}
+
+/** The replaced bundles that stay beside the bundle, because no key could encrypt their archives. Skips damaged ones. */
+export async function unarchivedBundles(at: BundleFiles): Promise<SecretsBundle[]> {
+  const found = await Promise.all((await previousNames(at)).map((name) => openPrevious(at, name).catch(() => [])));
+  return found.flat().flatMap(({ kept, isUnarchived }) => (isUnarchived ? kept.bundle : []));
+}
+
+/** Named by all of its secrets, so that a later rotation neither overwrites such a bundle nor takes it for its own. */
+export function unarchivedName(bundle: SecretsBundle): string {
+  return `secrets.previous-${secretsFingerprint(bundle).slice(0, 12)}.yaml`;
+}
+
+/** A replaced bundle that is beside the bundle. */
+export interface PreviousFile {
+  readonly path: string;
+  readonly kept: BundleDocument;
+  /** Whether it has its {@link unarchivedName}. */
+  readonly isUnarchived: boolean;
+}
+
+export async function previousFiles(at: BundleFiles): Promise<PreviousFile[]> {
+  const found: PreviousFile[] = [];
+  for (const name of await previousNames(at)) found.push(...(await openPrevious(at, name)));
+  return found;
+}
+
+async function openPrevious(at: BundleFiles, name: string): Promise<PreviousFile[]> {
+  const path = join(at.directory, name);
+  const kept = await openAt(at, path);
+  return kept ? [{ path, kept, isUnarchived: name === unarchivedName(kept.bundle) }] : [];
 }
 
 /** The names of the bundles that a rotation has replaced, and not yet archived or removed. */
@@ -320,15 +293,8 @@ function holdsAll(bundle: SecretsBundle, replacements: BundleReplacements): bool
 }
 
 /** Names a bundle by its CAs. */
-function shortName(bundle: SecretsBundle): string {
+export function shortName(bundle: SecretsBundle): string {
   return exportFingerprint(bundle).slice(0, 12);
-}
-
-/** Names a bundle by everything but its CAs. */
-function keysName(bundle: SecretsBundle): string {
-  const { secretboxEncryptionSecret, aescbcEncryptionSecret, serviceAccount } = bundle;
-  const keys = [secretboxEncryptionSecret?.expose(), aescbcEncryptionSecret?.expose(), serviceAccount.fingerprint];
-  return hash('sha256', [...keys, ...Object.values(joinFingerprints(joinSecretsOf(bundle)))].join()).slice(0, 12);
 }
 
 function nameOf(record: RotationRecord): string {

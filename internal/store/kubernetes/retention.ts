@@ -1,5 +1,5 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { BundleError, createEnvelope, type Envelope } from '../../../pkg/bundle/index.ts';
+import { BundleError, createEnvelope, type Envelope, sealingKey } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
@@ -28,7 +28,9 @@ export async function mergeOldArchives(client: KubeClient, store: KubernetesStor
   const names = await archive.list();
   const old = names.filter((name) => name.startsWith('secrets-')).slice(0, -limit);
   if (old.length === 0) return;
-  const keys = await readBackupKeys(store, (await store.readBundle()).bundle);
+  const { bundle } = await store.readBundle();
+  if (sealingKey(bundle) === undefined) return;
+  const keys = await readBackupKeys(store, bundle);
   const envelopes = keys.map((key) =>
     createEnvelope(
       { passphrase: Secret.of('passphrase', key.expose()), scryptWorkFactor: WORK_FACTOR },

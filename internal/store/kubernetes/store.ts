@@ -13,10 +13,10 @@ import {
   readClusterState,
   removeRecordFile,
   replaceBundleFile,
-  replacedTalosCa,
-  settlePreviousFiles,
+  unarchivedBundles,
   writeRecordFile,
 } from '../files/bundle-files.ts';
+import { replacedTalosCa, settlePreviousFiles } from '../files/settle-previous.ts';
 import { isRecordFile } from '../key-files.ts';
 import { readOwnerSteps } from '../owner-steps.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
@@ -36,6 +36,9 @@ import { governingPolicies } from './policies.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
 import { readSourceSecret } from './source-secret.ts';
 import { type HeldObject, releaseTerminating } from './terminating.ts';
+
+/** How many unarchived bundles the bundle Secret keeps. Without a limit, it would grow until a rotation fails. */
+const MOST_UNARCHIVED = 10;
 
 export interface KubernetesStoreOptions extends ObjectName {
   /**
@@ -161,7 +164,14 @@ export function openKubernetesStore(
     leaseRenewedAt: async () => (await readLease(client, clusterLease(options)))?.renewedAt,
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
 
-    readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),
+    async readArchive() {
+      const { document, unarchived } = await secret(async (at) => ({
+        document: await readBundleFile(at),
+        unarchived: await unarchivedBundles(at),
+      }));
+      const archived = await openArchive(ageFilesOnly(archive), { ...documents, readBundle: async () => document });
+      return [...archived, ...unarchived];
+    },
     readBundle: () => secret(readBundleFile),
     isInside: () => management.isOwnBundle?.(where) === true,
     async readState() {
@@ -179,7 +189,7 @@ export function openKubernetesStore(
     settlePrevious: (choice) =>
       asHolder(async (at) => {
         if (choice === 'Remove' && (await replacedTalosCa(at))) await revokeArchive(archive);
-        await settlePreviousFiles(at, choice);
+        await settlePreviousFiles(at, choice, MOST_UNARCHIVED);
       }),
 
     noteAdminExpiry: async (seen) => noteAdminExpiry(client, await readCluster(), seen),

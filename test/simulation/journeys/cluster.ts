@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import {
   addSecrets,
   BRISK,
@@ -24,7 +25,7 @@ async function ownBundle(number: number): Promise<SecretsBundle> {
   const bytes = (offset: number): string => Buffer.alloc(32, number * 16 + offset).toString('base64');
   return {
     clusterId: bytes(1),
-    clusterSecret: Secret.of('cluster-secret', bytes(2)),
+    clusterSecret: Secret.of('cluster-secret', hash('sha256', bytes(2), 'base64')),
     bootstrapToken: Secret.of('token', `boot0${number}.${'0123456789abcde'}${number}`),
     trustdToken: Secret.of('token', `talos${number}.${'fedcba987654321'}${number}`),
     secretboxEncryptionSecret: Secret.of('encryption-key', bytes(3)),
