@@ -2,6 +2,7 @@ import { awaitsOutcomes, failingWorkloads } from '../../api/v1alpha1/index.ts';
 import type { PolicyClusterStatus, RunKind } from '../../api/v1alpha1/resources/index.ts';
 import type { Due } from './due.ts';
 import { type ObservedCluster, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
+import { hasOnlyPlaneFault, isExposed, mayStart } from './readiness.ts';
 import { durationMs, timestamp } from './time.ts';
 import { lastCompleted } from './track.ts';
 
@@ -17,7 +18,10 @@ function isAhead({ settings }: PolicyObservation, canary: Tracked, follower: Tra
   return due.isChange || lastCompleted(canary, due.kind) > lastCompleted(follower, due.kind);
 }
 
-/** Why a cluster must still wait for the canary. The soak restarts when the canary or its workloads recover. */
+/**
+ * Why a cluster must still wait for the canary. The soak restarts when the canary or its workloads recover. A cluster
+ * with a leaked secret soaks once, and waits neither for the canary's workloads nor for its etcd or API servers.
+ */
 export function canaryGate(
   observation: PolicyObservation,
   canary: Tracked,
@@ -25,16 +29,17 @@ export function canaryGate(
   due: Due,
 ): Verdict | undefined {
   const { name, status } = canary.cluster;
+  const hasLeaked = isExposed(follower.cluster.status);
   if (canary.status.current !== undefined || !isAhead(observation, canary, follower, due)) {
-    return waiting('WaitingForCanary', `the canary ${name} rotates first`);
+    const cannotLead = canary.status.current === undefined && hasOnlyPlaneFault(status);
+    return hasLeaked && cannotLead ? undefined : waiting('WaitingForCanary', `the canary ${name} rotates first`);
   }
-  const ready = status?.conditions.find(({ type }) => type === 'Ready');
-  if (ready?.status !== 'True') return waiting('WaitingForCanary', `the canary ${name} is not Ready`);
-  const isExposed = follower.cluster.status?.findings?.some(({ kind }) => kind === 'Exposed');
-  const doubt = isExposed ? undefined : workloadDoubt(canary);
+  if (!mayStart(status, hasLeaked)) return waiting('WaitingForCanary', `the canary ${name} is not Ready`);
+  const doubt = hasLeaked ? undefined : workloadDoubt(canary);
   if (doubt !== undefined) return waiting('WaitingForCanary', `on the canary ${name}, ${doubt}`);
-  const workloads = isExposed ? undefined : status?.conditions.find(({ type }) => type === 'WorkloadsFailing');
-  const recoveries = [ready, workloads].flatMap((each) => (each ? Date.parse(each.lastTransitionTime) : []));
+  const recoveries = (hasLeaked ? [] : (status?.conditions ?? []))
+    .filter(({ type }) => type === 'Ready' || type === 'WorkloadsFailing')
+    .map(({ lastTransitionTime }) => Date.parse(lastTransitionTime));
   const since = Math.max(lastCompleted(canary, due.kind), ...recoveries);
   const until = since + durationMs(observation.policy.spec.rollout.soak);
   return until > observation.now

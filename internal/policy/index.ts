@@ -8,5 +8,6 @@ export type {
   PolicyObservation,
   RunTarget,
 } from './model.ts';
+export { mayStart } from './readiness.ts';
 export { derivedRevision, isUsedBy } from './revisions.ts';
 export { runAnnotations } from './track.ts';

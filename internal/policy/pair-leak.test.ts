@@ -67,6 +67,14 @@ describe('the Active side of a pair', () => {
     expect([world.step(), world.status().state]).toEqual([[], 'UpToDate']);
   });
 
+  it('replaces a leaked key although an etcd member or API server is unhealthy', () => {
+    const world = atRevisionOne('Active');
+    world.setReady('a', 'False', 'ControlPlaneUnhealthy');
+    peerSays(world, { leaked: [leak(1)] });
+
+    expect([world.step(), world.step()]).toEqual([['create-seed a'], ['create a']]);
+  });
+
   it('issues no new key revision when only a join secret has leaked', () => {
     const world = atRevisionOne('Active');
     world.cluster().leaked = [leak(1, { target: 'talos-token' })];

@@ -3,6 +3,7 @@ import { type Candidate, canaryGate, canaryTurn } from './canary.ts';
 import { dueRotations } from './due.ts';
 import { blocked, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
 import { sideOf } from './pair.ts';
+import { isExposed, mayStart } from './readiness.ts';
 import { claim, runVerdict } from './run.ts';
 import { firstOpenTime, timestamp } from './time.ts';
 import { wrongKey } from './wrong-key.ts';
@@ -65,7 +66,7 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
   const other = cluster.operations.find((operation) => operation.status.phase !== 'Completed');
   if (other !== undefined) return waiting('ClusterBusy', `${other.metadata.name} is running`);
   const ready = cluster.status?.conditions.find(({ type }) => type === 'Ready');
-  if (ready?.status !== 'True')
+  if (!mayStart(cluster.status, isExposed(cluster.status) || side?.status.replacesLeakedKey === true))
     return waiting('ClusterNotReady', ready?.message.slice(0, 300) ?? 'it has no status yet');
   return side?.blocker;
 }

@@ -94,9 +94,9 @@ export class PolicyWorld {
     this.policy = { ...this.policy, spec: RotationPolicySpec.parse({ ...this.policy.spec, ...spec }) };
   }
 
-  setReady(name: string, status: 'True' | 'False'): void {
+  setReady(name: string, status: 'True' | 'False', reason = ''): void {
     const lastTransitionTime = new Date(this.now).toISOString();
-    this.cluster(name).status.conditions = [{ type: 'Ready', status, reason: '', message: '', lastTransitionTime }];
+    this.cluster(name).status.conditions = [{ type: 'Ready', status, reason, message: '', lastTransitionTime }];
   }
 
   /**

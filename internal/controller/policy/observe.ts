@@ -11,7 +11,7 @@ import { encryptionKey } from '../../engine/leaks/held.ts';
 import { type ClusterContext, createClusterView } from '../../operations/cluster-view.ts';
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
-import type { ObservedCluster, PolicyObservation } from '../../policy/index.ts';
+import { mayStart, type ObservedCluster, type PolicyObservation } from '../../policy/index.ts';
 import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
@@ -148,8 +148,7 @@ async function liveFacts(
   const { deterministic } = spec;
   if (deterministic !== undefined) return ask(context, cluster, (live) => detectSide(live, name, deterministic));
 
-  const isReady = cluster.status?.conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
-  if (!isReady || operations.some(({ status }) => status.phase !== 'Completed')) return {};
+  if (!mayStart(cluster.status) || operations.some(({ status }) => status.phase !== 'Completed')) return {};
   if (policy.status?.clusters.find((each) => each.name === name)?.settings === undefined) {
     return askOnce(context, cluster, settings, (live) => compareSettings(live, spec, material));
   }
