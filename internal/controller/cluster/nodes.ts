@@ -5,6 +5,7 @@ import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/in
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { inspectDrift } from '../../operations/recovery/inspect.ts';
 import { assessCluster } from '../../operations/status/read-assessment.ts';
+import { unhealthyPlanes } from '../../operations/status/unhealthy-planes.ts';
 import { departedEndpointWarnings } from '../../operations/stored-endpoints.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { bundleDocuments } from '../../store/bundle-documents.ts';
@@ -31,7 +32,8 @@ export async function readNodes(
     const planes = observation.machines.filter(({ role }) => role === 'controlplane');
     const layouts = await Promise.all(planes.map((plane) => layoutOf(view, plane)));
     const [endpointWarning] = stored.underWay ? [] : await departedEndpointWarnings(store, view);
-    return { ...observation, assessment, secrets, exposure, rebootRequired, layouts, endpointWarning };
+    const unhealthy = unhealthyPlanes(compared);
+    return { ...observation, assessment, secrets, exposure, rebootRequired, unhealthy, layouts, endpointWarning };
   } catch (error) {
     if (isKubeError(error)) throw error;
     // For example, no client certificate can be issued from an expired CA.

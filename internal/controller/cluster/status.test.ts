@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aMachine } from '../../../test/builders/machine.ts';
+import { unhealthyPlanes } from '../../operations/status/unhealthy-planes.ts';
 import { machineReadiness } from '../machine/readiness.ts';
 import {
   certificatesOf,
@@ -37,6 +38,31 @@ it.each([
     expect(machineReadiness(aMachine(options), { rebootRequired: due ? [due] : [] }).reason).toBe(reason);
   },
 );
+
+const member = { kind: 'member', node: 'cp1', message: 'etcd on cp1 is not running' };
+
+it.each([
+  [{ etcd: [member] }, 'ControlPlaneUnhealthy'],
+  [{ notReady: [{ name: 'cp1', isApiServer: true }] }, 'ControlPlaneUnhealthy'],
+  [{ silentApiServers: [{ name: 'cp1' }] }, 'ControlPlaneUnhealthy'],
+  [{ etcd: [{ ...member, node: 'cp2' }] }, 'Healthy'],
+  [{ etcd: [{ ...member, kind: 'alarm' }, { kind: 'membership' }] }, 'Healthy'],
+])('the components %j give cp1 and its cluster the Ready reason %s', (components, reason) => {
+  const nodes = {
+    machines: [aMachine()],
+    assessment: { findings: [] },
+    unhealthy: unhealthyPlanes({ notReady: [], ...components }),
+  };
+  const ready = machineReadiness(aMachine(), nodes);
+
+  expect([ready.reason, readyVerdict(nodes, ready.status === 'True' ? [] : ['cp1']).reason]).toEqual([reason, reason]);
+});
+
+it('does not blame etcd alone if the node has another fault', () => {
+  const nodes = { machines: [aMachine()], rebootRequired: ['cp1'], unhealthy: new Map([['cp1', member.message]]) };
+
+  expect(readyVerdict(nodes, ['cp1']).reason).toBe('MachinesNotReady');
+});
 
 it.each([
   [[], 'Healthy', 'False', 'False'],

@@ -3,22 +3,18 @@ import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.t
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import type { Exposure } from '../../engine/leaks/exposure.ts';
-import type { SecretDriftReport } from '../../engine/observe/secret-drift.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
 import type { ObjectName } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
+import { machineReadiness, type NodeFindings } from '../machine/readiness.ts';
 
 type Certificates = TalosClusterStatus['certificates'];
 
 /** The nodes of a cluster, and why the list may be incomplete. */
-export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplete'> {
+export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplete'>, NodeFindings {
   readonly assessment?: Assessment;
-  /** How the nodes' keys and join secrets differ from the bundle. */
-  readonly secrets?: SecretDriftReport;
   readonly exposure?: Exposure;
-  /** The nodes that `ichor config apply` would reboot. */
-  readonly rebootRequired?: readonly string[];
   /** The encryption config of each control plane, `undefined` where it could not be read. */
   readonly layouts?: readonly (EncryptionLayout | undefined)[];
   /** The warning about endpoints whose nodes have left. */
@@ -77,10 +73,13 @@ function messagesOf(nodes: Nodes, ...kinds: Finding['kind'][]): string[] {
 
 /**
  * The Ready condition. A finding does not make it false while the nodes are ready, because policies wait for Ready
- * before they replace a leaked secret.
+ * before they replace a leaked secret. For their sake, an unhealthy etcd member or API server has its own reason.
  */
 export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict {
   if (nodes.machinesIncomplete !== undefined) return verdict('False', 'Unreachable', nodes.machinesIncomplete);
+  const planes = nodes.machines.filter((each) => machineReadiness(each, nodes).reason === 'ControlPlaneUnhealthy');
+  if (planes.length > 0 && planes.length === notReady.length)
+    return verdict('False', 'ControlPlaneUnhealthy', `etcd or the API server is unhealthy on: ${firstFew(notReady)}`);
   if (notReady.length > 0) return verdict('False', 'MachinesNotReady', `not ready: ${firstFew(notReady)}`);
   const findings = messagesOf(nodes, ...FINDING_KINDS);
   if (findings.length > 0)

@@ -71,7 +71,7 @@ export function syncMachines(
       remaining.delete(seen.name);
       const ready = machineReadiness(seen, observation);
       if (ready.status !== 'True') notReady.push(seen.name);
-      await update(machine, factsOf(seen, machine), ready, machineHealth(seen));
+      await update(machine, factsOf(seen, machine), ready, machineHealth(seen, observation.unhealthy));
     }
     for (const machine of remaining.values()) await unlisted(machine);
     return notReady;
