@@ -12,12 +12,6 @@ import { assertNoSecrets, reportText } from './report.ts';
 import { runLane } from './run.ts';
 import { STEPS } from './steps/index.ts';
 
-/** The exit code for each outcome of `ichor cluster verify`. */
-export const LANE_EXIT = { passed: 0, failed: 1, incomplete: 3 } as const satisfies Record<
-  LaneReport['outcome'],
-  number
->;
-
 /** The cluster to verify, wherever its state is stored. */
 export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints' | 'setPaused'> {
   readonly kind: 'directory' | 'controller';
@@ -30,7 +24,8 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
 /** The options for one run of the lane, which is the series of test rotations behind `ichor cluster verify`. */
 export interface LaneRun
   extends Pick<LaneContext, 'reports' | 'guardSnapshot' | 'ask' | 'say' | 'clock' | 'interrupted' | 'reboots'>,
-    Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {
+    LaneOptions {
+  readonly yes: boolean;
   readonly cluster: LaneCluster;
   /** The command that starts the `ichor` under test. */
   readonly command: readonly [string, ...string[]];

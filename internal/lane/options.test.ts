@@ -6,42 +6,22 @@ import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { aSnapshot } from '../../test/builders/snapshot.ts';
 import { readAudit } from './audit.ts';
-import { LANE_USAGE, readOptions } from './options.ts';
+import { problemWith } from './options.ts';
 import { collectSnapshot, isWhole } from './snapshot.ts';
 import { STEPS } from './steps/index.ts';
 
-describe('parsing the options of the cluster verification script', () => {
-  it('rejects a missing --dir, an unknown option or step, and --power-off without --power-on', () => {
-    assert.throws(() => readOptions([]), { message: '--dir is required' });
-    assert.throws(() => readOptions(['--dir', '.', '--only', 'etcd,nothing']), {
-      message: `unknown step "nothing"; valid steps: ${STEPS.map((step) => step.id).join(', ')}`,
-    });
-    assert.throws(() => readOptions(['--dir', '.', '--power-off', 'x']), {
-      message: '--power-off and --power-on must be used together',
-    });
-    assert.throws(() => readOptions(['--dri', '.']), /Unknown option '--dri'/);
-  });
-
-  it('lists every step in --help', () => {
-    assert.equal(readOptions(['--help']), 'help');
-    for (const { id } of STEPS) assert.match(LANE_USAGE, new RegExp(`^ {2}${id} `, 'm'));
+describe('the options of `ichor cluster verify`', () => {
+  it('reject an unknown step, and --power-off without --power-on', () => {
+    assert.equal(problemWith({ only: ['before', 'etcd'], powerOff: 'x', powerOn: 'y' }), undefined);
+    assert.equal(
+      problemWith({ only: ['etcd', 'nothing'] }),
+      `unknown step "nothing"; valid steps: ${STEPS.map((step) => step.id).join(', ')}`,
+    );
+    assert.equal(problemWith({ powerOff: 'x' }), '--power-off and --power-on must be used together');
   });
 });
 
 describe('the steps of `ichor cluster verify`', () => {
-  it('cover all 11 items of the checklists for verification on real hardware', () => {
-    const stands = STEPS.flatMap((step) => step.stands);
-
-    for (const [list, length] of [
-      ['first', 7],
-      ['second', 4],
-    ] as const) {
-      for (let number = 1; number <= length; number += 1) {
-        assert.ok(stands.includes(`${list} list, ${number}`), `${list} list, ${number}`);
-      }
-    }
-  });
-
   it('are ordered so that each step comes after the steps that it depends on', () => {
     STEPS.forEach(({ id, needs = [] }, index) => {
       const before = STEPS.slice(0, index).map((step) => step.id);

@@ -46,7 +46,7 @@ export async function verifyCluster(invocation: Invocation): Promise<ExitName> {
 }
 
 /** Runs the verification and prints its result. */
-export async function runVerification(invocation: Invocation): Promise<LaneReport> {
+async function runVerification(invocation: Invocation): Promise<LaneReport> {
   const { options, environment, output } = invocation;
   const { clock, ask, workingDirectory } = environment;
   const choices = {
