@@ -7,7 +7,6 @@ export { createIdentities } from './identities.ts';
 export { type ListedMachine, listMachines } from './machines.ts';
 export { kubeletsSignedBy } from './observe/kubelet-serving.ts';
 export { createMemory, observe } from './observe/observe.ts';
-export { runningApiServers } from './observe/processes.ts';
 export { type Located, locate, type UnreachableEndpoint, unreachableEndpoints } from './observe/refusals.ts';
 export { type ConfigReader, createConfigReader, digestOf } from './observe/standing.ts';
 export { parseOwner } from './observe/workloads.ts';

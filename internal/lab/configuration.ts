@@ -2,7 +2,6 @@ import { createPublicKey } from 'node:crypto';
 import { parseAllDocuments } from 'yaml';
 import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
 import {
-  type Certificate,
   type CertificateAndKey,
   keyFits,
   keyInUse,
@@ -128,11 +127,6 @@ export function acceptedServiceAccountKeys(configuration: FullConfiguration): re
   if (own === '') return listed;
   const key = createPublicKey(keyObjectOf(keyInUse(own)));
   return [key.export({ type: 'spki', format: 'pem' }).toString(), ...listed];
-}
-
-/** The certificates of a PEM text; empty where there are none. */
-export function certificatesOf(pem: string): readonly Certificate[] {
-  return pem.trim() === '' ? [] : scanCertificatesInUse(pem).certificates;
 }
 
 function legacyCa(value: unknown): CaPem {

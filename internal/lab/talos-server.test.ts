@@ -1,21 +1,14 @@
 import { ChannelCredentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createCa, issueLeaf, parseCertificate, Secret, talosAdminProfile, toPkcs8 } from '../../pkg/pki/index.ts';
-import {
-  BOOT_ID,
-  MACHINE_STATUS,
-  OS_ROOT,
-  probeTls,
-  SERVICE,
-  TalosError,
-  type TalosMachine,
-} from '../../pkg/talos/index.ts';
+import { BOOT_ID, OS_ROOT, probeTls, TalosError, type TalosMachine } from '../../pkg/talos/index.ts';
 import { Empty } from '../../proto/generated/google/protobuf/empty.ts';
 import { type HostnameResponse, MachineServiceClient } from '../../proto/generated/talos/machine.ts';
 import { type CertificateResponse, SecurityServiceClient } from '../../proto/generated/talos/security.ts';
 import { aSigningRequest } from '../../test/builders/signing-request.ts';
 import { aTalosLab, type TalosLab, type TalosLabShape } from '../../test/builders/talos-lab.ts';
 import { describeReal } from '../../test/support/real.ts';
+import { MACHINE_STATUS, SERVICE } from '../../test/support/talos-resources.ts';
 import { powerOff, powerOn, restartKubelet } from '../simulator/index.ts';
 
 const opened: AsyncDisposable[] = [];

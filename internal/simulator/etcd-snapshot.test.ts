@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { type Census, objectsNotUnder, objectsUnder, takeCensus } from '../../pkg/etcd/index.ts';
+import { type Census, takeCensus } from '../../pkg/etcd/index.ts';
+import { objectsNotUnder, objectsUnder } from '../../test/support/census.ts';
 import { snapshotOf } from './etcd-snapshot.ts';
 
 function snapshotWith(entries: readonly (readonly [string, string])[]): Buffer {

@@ -14,6 +14,7 @@ export type { OtherInputs } from './material.ts';
 export { createMint, type Mint, WORLD_START } from './mint.ts';
 export { createRandom, type Random } from './random.ts';
 export { specOf } from './resources.ts';
+export type { KubernetesDynamicCertificates, MachineStage, MachineStatus, TrustdCertificates } from './specs.ts';
 export {
   applyConfiguration,
   checkApidRestart,

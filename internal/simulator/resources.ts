@@ -6,19 +6,21 @@ import type {
   DiscoveryConfig,
   EtcdCertificates,
   EtcdRoot,
-  KubeconfigCertificates,
   KubeletSecrets,
-  KubernetesCertificates,
-  KubernetesDynamicCertificates,
   KubernetesRoot,
   OsRoot,
   StaticPodStatus,
-  TrustdCertificates,
   WrittenStatus,
 } from '../../pkg/talos/index.ts';
 import { startedEtcdCas, writtenEtcdCas } from './etcd-restart.ts';
 import type { CertificateUse } from './issuer.ts';
 import type { SimMachine } from './machine.ts';
+import type {
+  KubeconfigCertificates,
+  KubernetesCertificates,
+  KubernetesDynamicCertificates,
+  TrustdCertificates,
+} from './specs.ts';
 import { containerId } from './talos-answers.ts';
 import type { World } from './world.ts';
 

@@ -1,6 +1,6 @@
 import type { EncryptionKey } from '../pki/index.ts';
 import { keyThatOpens } from './ciphertext.ts';
-import { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
+import { type EtcdEntry, REGISTRY } from './entry.ts';
 import { bytesField } from './protobuf.ts';
 import { readSnapshot } from './snapshot.ts';
 
@@ -35,7 +35,6 @@ export interface CensusGroup extends Storage, ObjectCount {
 
 /** The live objects of etcd, counted by the key that encrypts them. */
 export interface Census {
-  readonly source: 'etcd' | 'snapshot';
   readonly groups: readonly CensusGroup[];
   /** Which encryption key each of the etcd keys in `CensusOptions.watch` uses. Omits those that do not exist. */
   readonly watched: Readonly<Record<string, Storage>>;
@@ -45,8 +44,6 @@ export interface Census {
 
 /** Options for counting etcd's objects by encryption key: how to read etcd, and what to look for. */
 export interface CensusOptions {
-  /** Reads etcd over its client port. Tried before `snapshot`. */
-  readonly direct?: (() => AsyncIterable<EtcdEntry>) | undefined;
   readonly snapshot: () => AsyncIterable<Uint8Array>;
   readonly watch?: readonly string[] | undefined;
   /** Keys to try to decrypt each value with. Values with one key name but different keys are counted separately. */
@@ -64,22 +61,16 @@ interface GroupResource {
 
 const EXAMPLES = 10;
 
-/** Counts the live objects in etcd, from a snapshot if the client port is unavailable. */
+/** Counts the live objects in a snapshot of etcd. */
 export async function takeCensus(options: CensusOptions): Promise<Census> {
-  const { direct, snapshot } = options;
-  try {
-    if (direct !== undefined) return { source: 'etcd', ...(await countEntries(direct(), options)) };
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-  }
-  return { source: 'snapshot', ...(await countEntries(readSnapshot(snapshot()), options)) };
+  return await countEntries(readSnapshot(options.snapshot()), options);
 }
 
 /** Counts the given entries by resource directory and encryption key. */
 export async function countEntries(
   entries: AsyncIterable<EtcdEntry>,
-  { watch = [], keys = [], prefix = REGISTRY, visit }: Omit<CensusOptions, 'direct' | 'snapshot'>,
-): Promise<Omit<Census, 'source'>> {
+  { watch = [], keys = [], prefix = REGISTRY, visit }: Omit<CensusOptions, 'snapshot'>,
+): Promise<Census> {
   const groups = new Map<string, Omit<CensusGroup, keyof ObjectCount> & { count: number; examples: string[] }>();
   const watched: Record<string, Storage> = {};
   const bytes = new Map<string, number>();
@@ -152,28 +143,10 @@ export function directoriesOf({ group, plural }: GroupResource): string[] {
   return [...(mayBeBuiltIn ? [DIRECTORIES.get(plural) ?? plural] : []), `${group}/${plural}`];
 }
 
-/** Counts the objects of any resource that are encrypted with `key`. */
-export function objectsUnder({ groups }: Census, key: StoredKey): ObjectCount {
-  return sum(groups.filter((group) => isUnder(group, key)));
-}
-
-/** Counts the objects of `resources` that are unencrypted, or encrypted with a key other than `key`. */
-export function objectsNotUnder({ groups }: Census, key: StoredKey, resources: readonly GroupResource[]): ObjectCount {
-  const directories = new Set(resources.flatMap(directoriesOf));
-  return sum(groups.filter((group) => directories.has(group.directory) && !isUnder(group, key)));
-}
-
 /**
  * Whether a stored value names `key`. A key name may contain a colon, and the stored prefix does not show where the
  * name ends, so only the part before the first colon is compared.
  */
 export function isUnder(stored: StoredKey, key: StoredKey): boolean {
   return stored.provider === key.provider && stored.keyName === key.keyName.split(':')[0];
-}
-
-function sum(groups: readonly CensusGroup[]): ObjectCount {
-  return {
-    count: groups.reduce((total, group) => total + group.count, 0),
-    examples: groups.flatMap(({ examples }) => examples).slice(0, EXAMPLES),
-  };
 }

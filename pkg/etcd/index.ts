@@ -6,8 +6,6 @@ export {
   directoriesOf,
   isUnder,
   type ObjectCount,
-  objectsNotUnder,
-  objectsUnder,
   type Storage,
   type StoredKey,
   storedKeyOf,
@@ -16,6 +14,5 @@ export {
 export { keyThatOpens, reencrypt } from './ciphertext.ts';
 export { connectEtcd, type EtcdClient, type EtcdOptions } from './client.ts';
 export { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
-export { type ReadEtcdOptions, readEtcd } from './range.ts';
 export { findRemnants, type Remnants } from './remnants.ts';
 export { readHistory, readSnapshot, verifySnapshot } from './snapshot.ts';

@@ -11,7 +11,6 @@ export {
   listBootstrapTokens,
   probeCredentials,
   readBootstrapSecret,
-  TOKEN_CACHE_MS,
 } from './auth/bootstrap-token.ts';
 export { listRootCas, type NamespaceRootCa, type RootCaWrite, writeRootCa } from './auth/root-ca.ts';
 export {
@@ -46,7 +45,6 @@ export {
 export { listSigningRequests, type SigningRequest } from './nodes/csrs.ts';
 export { drainRound, type HeldPod } from './nodes/drain.ts';
 export { type DrainOptions, type DrainPlan, type EvictedPod, planDrain, type StayingPod } from './nodes/drain-plan.ts';
-export { type DrainRisks, readDrainRisks } from './nodes/drain-risks.ts';
 // Internal exports for the simulators and tests, which must respond as an API server does.
 export {
   CORDONED_BY,
@@ -106,25 +104,17 @@ export { type CompleteList, type ListRequest, listAll } from './transport/lists.
 export { LoginError, type LoginHost } from './transport/login-process.ts';
 export { restoreTokenFiles } from './transport/token-files.ts';
 export { createTurns, type Turns } from './transport/turns.ts';
-export {
-  listDeletedClaims,
-  type NoComeback,
-  refusalText,
-  whyPodCannotReturn,
-  whyWorkloadCannotReturn,
-} from './workloads/comeback.ts';
+export { listDeletedClaims, type NoComeback, refusalText, whyPodCannotReturn } from './workloads/comeback.ts';
 export { deletePod, type EvictionResult, evictPod, type PodName } from './workloads/evict.ts';
 export {
   groupPodOwners,
   hasStartedSince,
   isRestartAfter,
   listPodOwners,
-  listStalePods,
   mayPredate,
   type OwnerKind,
   type PodGroup,
   type StalePods,
-  type StaleQuery,
 } from './workloads/owners.ts';
 export { createPlacement, type Placement, startsNewPodFirst, stopsAllPods } from './workloads/placement.ts';
 export type { PodTrouble } from './workloads/pod-trouble.ts';
@@ -135,8 +125,6 @@ export { acceptsToken, listTokenSecrets, readTokenKeys, requestToken, tokenLifet
 export {
   type CoveringBudget,
   coveringBudgets,
-  type ExhaustedBudget,
-  exhaustedBudget,
   listWorkloadPods,
   listWorkloads,
   markRestarted,

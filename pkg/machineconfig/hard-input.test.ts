@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { aMachineConfig, base64, type ClusterMaterial, someMaterial } from '../../test/builders/machine-config.ts';
 import { aPlainWorker } from '../../test/builders/plain-worker.ts';
-import { type CaChange, decodeMachineConfig, readMachineConfig, renderStage } from './index.ts';
+import { type CaChange, readMachineConfig, renderStage } from './index.ts';
 
 const TALOS = { talosVersion: 'v1.14.1' };
 
@@ -70,11 +70,8 @@ describe('rendering a machine config with unusual YAML', () => {
     });
 
     it('preserves a byte order mark', () => {
-      const bytes = new TextEncoder().encode(`\uFEFF${worker()}`);
+      const config = `\uFEFF${worker()}`;
 
-      const config = decodeMachineConfig(bytes);
-
-      expect(config.charCodeAt(0)).toBe(0xfeff);
       expect(renderStage(config, [talos], 'Accepting', TALOS).charCodeAt(0)).toBe(0xfeff);
     });
 
@@ -221,14 +218,6 @@ describe('rendering a machine config with unusual YAML', () => {
 
       expect({ kind: found?.kind, line: found?.line ?? 0, field: found?.field }).toEqual({ kind, line, field });
       expect(found?.message.startsWith('worker-1')).toBe(true);
-    });
-
-    it('refuses bytes that are not UTF-8', () => {
-      const bytes = new Uint8Array([...new TextEncoder().encode('machine:\n  type: '), 0xff, 0x0a]);
-
-      expect(() => decodeMachineConfig(bytes, 'cp-1')).toThrow(
-        'cp-1, line 2: the bytes are not UTF-8; Talos reads UTF-8 only',
-      );
     });
 
     it('refuses two certificates with no newline between them, which Go would silently drop', () => {

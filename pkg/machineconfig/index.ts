@@ -59,4 +59,3 @@ export type {
   MachineConfigView,
   ServiceAccountView,
 } from './view.ts';
-export { decodeMachineConfig } from './yaml/source.ts';

@@ -1,6 +1,5 @@
 // The public API of this package.
 
-export { readApidProcess } from './apid.ts';
 export { gunzipped, type NodeFile, type TalosLogs } from './calls/logs.ts';
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
 export { CONTROLLER_LOG, recentControllerError } from './controller-log.ts';
@@ -50,11 +49,7 @@ export {
   readLoadedJoinSecrets,
 } from './resources/join.ts';
 export {
-  CONFIG_STATUS,
-  KUBERNETES_CERTIFICATES,
   KUBERNETES_ROOT,
-  type KubeconfigCertificates,
-  type KubernetesCertificates,
   type KubernetesRoot,
   NODENAME,
   SECRET_STATUS,
@@ -62,19 +57,7 @@ export {
   type StaticPodStatus,
   type WrittenStatus,
 } from './resources/kubernetes.ts';
-export {
-  BOOT_ID,
-  MACHINE_STATUS,
-  MACHINE_TYPE,
-  type MachineRole,
-  type MachineStage,
-  type MachineStatus,
-  MEMBER,
-  type Member,
-  PKI_STATUS,
-  SERVICE,
-  type ServiceResource,
-} from './resources/machine.ts';
+export { BOOT_ID, type MachineRole, MEMBER, type Member, PKI_STATUS } from './resources/machine.ts';
 export { ADDRESS_STATUS } from './resources/network.ts';
 export {
   API_CERTIFICATES,
@@ -84,16 +67,11 @@ export {
   type EtcdCertificates,
   type EtcdRoot,
   KUBELET_SECRETS,
-  KUBERNETES_DYNAMIC_CERTIFICATES,
   type KubeletSecrets,
-  type KubernetesDynamicCertificates,
   OS_ROOT,
   type OsRoot,
-  TRUSTD_CERTIFICATES,
-  type TrustdCertificates,
 } from './resources/secrets.ts';
 export {
-  mergeTalosconfig,
   parseTalosconfig,
   refuseOmniContext,
   selectContext,

@@ -6,17 +6,15 @@ import { NodenameSpec, StaticPodStatusSpec } from '../../proto/generated/talos/r
 import { KubernetesCertsSpec, KubernetesRootSpec, OSRootSpec } from '../../proto/generated/talos/resources/secrets.ts';
 import { ServiceSpec } from '../../proto/generated/talos/resources/v1alpha1.ts';
 import { aTalosCa, aTalosServer, type TalosServerOptions } from '../../test/builders/talos-server.ts';
+import { KUBERNETES_CERTIFICATES, SERVICE, type ServiceResource } from '../../test/support/talos-resources.ts';
 import { createServiceAccountKey } from '../pki/index.ts';
 import {
   createTalosMachine,
   encryptionKeyFingerprint,
-  KUBERNETES_CERTIFICATES,
   KUBERNETES_ROOT,
   NODENAME,
   OS_ROOT,
   type ResourceEvent,
-  SERVICE,
-  type ServiceResource,
   STATIC_POD_STATUS,
   TalosError,
   type TalosMachine,

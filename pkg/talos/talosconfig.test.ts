@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { aClient, aTalosCa } from '../../test/builders/talos-server.ts';
 import {
-  mergeTalosconfig,
   parseTalosconfig,
   readTalosconfigFile,
   selectContext,
@@ -71,23 +70,6 @@ describe('talosconfig', () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(await readdir(folder)).toEqual(['talosconfig']);
     expect(await readTalosconfigFile(path)).toEqual(config);
-  });
-
-  it('adds a numeric suffix to a merged-in context whose name is taken, and switches to the current context of the merged-in file', async () => {
-    const [first, second, third] = [await aContext(), await aContext(), await aContext()];
-
-    const merged = mergeTalosconfig(
-      mergeTalosconfig({ context: 'prod', contexts: { prod: first } }, { context: 'prod', contexts: { prod: second } }),
-      { context: '', contexts: { prod: third } },
-    );
-
-    expect(merged).toEqual({ context: 'prod-1', contexts: { prod: first, 'prod-1': second, 'prod-2': third } });
-  });
-
-  it('does not duplicate an identical context when merging', async () => {
-    const config = { context: 'prod', contexts: { prod: await aContext() } };
-
-    expect(mergeTalosconfig(config, config)).toEqual(config);
   });
 
   it('lists the available contexts if the requested one does not exist', async () => {

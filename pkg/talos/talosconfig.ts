@@ -130,31 +130,6 @@ function writeContext(context: TalosContext): Record<string, unknown> {
 }
 
 /**
- * Adds the contexts of `other`. A name that is taken by a different context gets a
- * suffix (`name-1`, `name-2`, …), as `talosctl config merge` does; the selection
- * moves to the selected context of `other`.
- */
-export function mergeTalosconfig(config: Talosconfig, other: Talosconfig): Talosconfig {
-  const contexts: Record<string, TalosContext> = { ...config.contexts };
-  let selected = config.context;
-  for (const [name, context] of Object.entries(other.contexts)) {
-    const free = freeName(contexts, name, context);
-    contexts[free] = context;
-    if (name === other.context) selected = free;
-  }
-  return { context: selected, contexts };
-}
-
-function freeName(contexts: Readonly<Record<string, TalosContext>>, name: string, context: TalosContext): string {
-  const same = JSON.stringify(writeContext(context));
-  for (let suffix = 0; ; suffix += 1) {
-    const candidate = suffix === 0 ? name : `${name}-${suffix}`;
-    const taken = contexts[candidate];
-    if (taken === undefined || JSON.stringify(writeContext(taken)) === same) return candidate;
-  }
-}
-
-/**
  * Returns the named context, by default the current one, and checks that it has a CA and a client certificate.
  *
  * @throws {TalosconfigError} naming the contexts that exist, or the missing field

@@ -1,5 +1,5 @@
 import { parseAllDocuments } from 'yaml';
-import { decodeMachineConfig, readMachineConfig, renderStage } from '../../pkg/machineconfig/index.ts';
+import { readMachineConfig, renderStage } from '../../pkg/machineconfig/index.ts';
 import { aMachineConfig, changesBetween, someMaterial } from '../builders/machine-config.ts';
 import type { BenchRow } from './pki.ts';
 
@@ -18,9 +18,9 @@ export async function run(): Promise<BenchRow[]> {
 
   const reference = median(() => parseAllDocuments(text));
   const rendering = median(() =>
-    new TextEncoder().encode(renderStage(decodeMachineConfig(bytes), changes, 'Accepting', options)),
+    new TextEncoder().encode(renderStage(new TextDecoder().decode(bytes), changes, 'Accepting', options)),
   );
-  const reading = median(() => readMachineConfig(decodeMachineConfig(bytes)));
+  const reading = median(() => readMachineConfig(new TextDecoder().decode(bytes)));
   const row = (name: string, value: number): BenchRow => ({
     name,
     value,

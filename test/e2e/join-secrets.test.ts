@@ -13,7 +13,8 @@ import {
   Secret,
   talosAdminProfile,
 } from '../../pkg/pki/index.ts';
-import { KUBESPAN_PEER, readApidProcess, readLoadedJoinSecrets, type TalosMachine } from '../../pkg/talos/index.ts';
+import { KUBESPAN_PEER, readLoadedJoinSecrets, type TalosMachine } from '../../pkg/talos/index.ts';
+import { readApidProcess } from '../support/apid.ts';
 import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
 import { output } from '../support/run.ts';

@@ -2,11 +2,12 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { status } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
-import { createTalosMachine, SERVICE } from '../../pkg/talos/index.ts';
+import { createTalosMachine } from '../../pkg/talos/index.ts';
 import { WatchResponse } from '../../proto/generated/cosi/resource.ts';
 import { aTalosServer, type TalosServer, type TalosServerOptions } from '../builders/talos-server.ts';
 import { lossyProxy } from '../support/lossy-proxy.ts';
 import type { ClientOrder, ClientReport } from '../support/talos-client-process.ts';
+import { SERVICE } from '../support/talos-resources.ts';
 
 const MIB = 1024 * 1024;
 const opened: TalosServer[] = [];

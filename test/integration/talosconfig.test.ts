@@ -2,12 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import {
-  mergeTalosconfig,
-  readTalosconfigFile,
-  type TalosContext,
-  writeTalosconfigFile,
-} from '../../pkg/talos/index.ts';
+import { readTalosconfigFile, type TalosContext, writeTalosconfigFile } from '../../pkg/talos/index.ts';
 import { aClient, aTalosCa } from '../builders/talos-server.ts';
 import { describeReal } from '../support/real.ts';
 import { output } from '../support/run.ts';
@@ -55,16 +50,5 @@ describeReal('talosctl and our talosconfig', { tools: ['talosctl'] }, () => {
     await talosctl('ours', 'config', 'node', '10.0.0.3');
 
     expect(await readTalosconfigFile(join(folder, 'ours'))).toEqual(config);
-  });
-
-  it('talosctl and Ichor merge contexts in the same way', async () => {
-    const first = { context: 'prod', contexts: { prod: await aContext() } };
-    const second = { context: 'prod', contexts: { prod: await aContext(), lab: await aContext() } };
-    await writeTalosconfigFile(join(folder, 'theirs'), first);
-    await writeTalosconfigFile(join(folder, 'more'), second);
-
-    await talosctl('theirs', 'config', 'merge', join(folder, 'more'));
-
-    expect(await readTalosconfigFile(join(folder, 'theirs'))).toEqual(mergeTalosconfig(first, second));
   });
 });

@@ -18,8 +18,9 @@ import {
   Secret,
   talosAdminProfile,
 } from '../../pkg/pki/index.ts';
-import { KUBESPAN_PEER, readApidProcess, readLoadedJoinSecrets, type TalosMachine } from '../../pkg/talos/index.ts';
+import { KUBESPAN_PEER, readLoadedJoinSecrets, type TalosMachine } from '../../pkg/talos/index.ts';
 import { aFolder } from '../builders/cli.ts';
+import { readApidProcess } from '../support/apid.ts';
 import { describeReal } from '../support/real.ts';
 
 const OTHER = Secret.of('token', 'abcdef.0123456789abcdef');

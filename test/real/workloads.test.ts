@@ -6,11 +6,13 @@ import {
   listRootCas,
   planDrain,
   podsOnNode,
-  readDrainRisks,
   readRootCaPolicy,
   withDryRun,
   writeRootCa,
 } from '../../pkg/kube/index.ts';
+import { readBudgets } from '../../pkg/kube/nodes/budgets.ts';
+import { podRisksOf } from '../../pkg/kube/nodes/drain-risks.ts';
+import { podsOnNodes } from '../../pkg/kube/workloads/pods.ts';
 import { writeCertificates } from '../../pkg/pki/index.ts';
 import { CONTROL_PLANE_TOOLS, type ControlPlane, startControlPlane } from '../integration/kube/control-plane.ts';
 import { describeReal } from '../support/real.ts';
@@ -92,15 +94,15 @@ describeReal("Ichor's handling of workloads, on a real control plane", { tools: 
     const spec = { minAvailable: 1, selector: { matchLabels: { app: 'cache' } } };
     await create('/apis/policy/v1/namespaces/default/poddisruptionbudgets', { metadata: { name: 'strict' }, spec });
 
+    const pods = await podsOnNodes(client, ['cp2']);
+    expect(podRisksOf(pods)).toEqual({
+      barePods: ['default/cache'],
+      storageDaemons: [],
+      emptyDirPods: ['default/cache'],
+      storagePods: [],
+    });
     await expect
-      .poll(() => readDrainRisks(client, ['cp2'], { isOnlyNode: false }), PATIENT)
-      .toEqual({
-        barePods: ['default/cache'],
-        storageDaemons: [],
-        emptyDirPods: ['default/cache'],
-        impossibleBudgets: ['default/strict'],
-        operatedBudgets: [],
-        storagePods: [],
-      });
+      .poll(async () => (await readBudgets(client, { isOnlyNode: false }))(pods[0]), PATIENT)
+      .toMatchObject({ kind: 'impossible', budgets: [{ name: 'default/strict' }] });
   });
 });

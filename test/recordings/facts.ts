@@ -8,12 +8,11 @@ import {
   ETCD_ROOT,
   isTalosError,
   KUBELET_SECRETS,
-  KUBERNETES_DYNAMIC_CERTIFICATES,
   KUBERNETES_ROOT,
   OS_ROOT,
   type TalosMachine,
-  TRUSTD_CERTIFICATES,
 } from '../../pkg/talos/index.ts';
+import { KUBERNETES_DYNAMIC_CERTIFICATES, TRUSTD_CERTIFICATES } from '../support/talos-resources.ts';
 import type { Facts } from './recording.ts';
 import type { Roles } from './roles.ts';
 

@@ -10,7 +10,7 @@ import { aNode } from '../../../test/builders/kube-objects.ts';
 import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { createHeartbeats } from './heartbeats.ts';
 import { type MachineInput, observeMachine } from './machine.ts';
-import { runningApiServers } from './processes.ts';
+import { apiServersAmong } from './processes.ts';
 
 /** Builds a CRI container as Talos reports it. */
 function aContainer(pod: string, name: string, overrides: Partial<ContainerStatus> = {}): ContainerStatus {
@@ -19,8 +19,8 @@ function aContainer(pod: string, name: string, overrides: Partial<ContainerStatu
 }
 
 describe('the list of running kube-apiserver containers on a control plane', () => {
-  it("includes only the node's static pod, not the API server pods of a hosted tenant cluster", async () => {
-    const containers = async () => [
+  it("includes only the node's static pod, not the API server pods of a hosted tenant cluster", () => {
+    const containers = [
       aContainer('tenant-a/tenant-a-7c9d', 'kube-apiserver', {
         id: 'tenant-a/tenant-a-7c9d:kube-apiserver:eeeeeeeeeeee',
       }),
@@ -30,7 +30,7 @@ describe('the list of running kube-apiserver containers on a control plane', () 
       aContainer('kube-system/kube-scheduler-cp1', 'kube-scheduler'),
     ];
 
-    expect(await runningApiServers({ containers } as unknown as TalosMachine)).toEqual(['0123456789ab']);
+    expect(apiServersAmong(containers)).toEqual(['0123456789ab']);
   });
 });
 

@@ -72,14 +72,8 @@ export async function readApiServerContainers(
  */
 const API_SERVER_POD = 'kube-system/kube-apiserver-';
 
-/**
- * The IDs of the kube-apiserver containers on a control plane. There are two while the previous one is still exiting.
- */
-export async function runningApiServers(client: TalosMachine): Promise<string[]> {
-  return apiServersAmong(await client.containers());
-}
-
-function apiServersAmong(containers: readonly ContainerStatus[]): string[] {
+/** The IDs of the kube-apiserver containers on a control plane. There are two while the previous one is still exiting. */
+export function apiServersAmong(containers: readonly ContainerStatus[]): string[] {
   return containers
     .filter(({ podId, name }) => podId.startsWith(API_SERVER_POD) && name === 'kube-apiserver')
     .filter(({ sandbox, status }) => !sandbox && status === 'CONTAINER_RUNNING')

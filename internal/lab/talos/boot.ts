@@ -1,5 +1,10 @@
-import type { MachineStage, MachineStatus } from '../../../pkg/talos/index.ts';
-import { containersOf, type SimMachine, serviceFacts } from '../../simulator/index.ts';
+import {
+  containersOf,
+  type MachineStage,
+  type MachineStatus,
+  type SimMachine,
+  serviceFacts,
+} from '../../simulator/index.ts';
 import { type FullConfiguration, readFullConfiguration } from '../configuration.ts';
 import type { LabWorld } from '../served.ts';
 import { createEventLog, type EventLog } from './event-log.ts';

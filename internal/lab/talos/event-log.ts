@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import type { MachineStage } from '../../../pkg/talos/index.ts';
 import {
   MachineStatusEvent,
   MachineStatusEvent_MachineStage,
@@ -12,6 +11,7 @@ import {
   TaskEvent,
   TaskEvent_Action,
 } from '../../../proto/generated/talos/machine.ts';
+import type { MachineStage } from '../../simulator/index.ts';
 import type { ServiceRecord } from './service-log.ts';
 
 /** One event as it goes over the wire. */

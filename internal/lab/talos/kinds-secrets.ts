@@ -6,10 +6,8 @@ import type {
   EtcdCertificates,
   EtcdRoot,
   KubeletSecrets,
-  KubernetesDynamicCertificates,
   KubernetesRoot,
   OsRoot,
-  TrustdCertificates,
 } from '../../../pkg/talos/index.ts';
 import {
   APICertsSpec,
@@ -23,6 +21,7 @@ import {
   OSRootSpec,
   TrustdCertsSpec,
 } from '../../../proto/generated/talos/resources/secrets.ts';
+import type { KubernetesDynamicCertificates, TrustdCertificates } from '../../simulator/index.ts';
 import { type CertificateUse, specOf } from '../../simulator/index.ts';
 import { acceptedServiceAccountKeys, asFields, asText, serviceAccountKeyOf } from '../configuration.ts';
 import { kubeconfigText } from '../credentials.ts';

@@ -8,13 +8,13 @@ import {
 import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, type Fingerprint } from '../../../pkg/pki/index.ts';
 import { ago, anObservation } from '../../../test/builders/rotation.ts';
+import { DEFAULT_FLAGS } from '../../../test/builders/server-flags.ts';
 import { decide } from '../decide.ts';
 import { whyNotRetirable } from '../membership/retire.ts';
 import { keyContextOf } from '../tracks.ts';
 import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys, TokenHolder } from './observation.ts';
 import { PLACEHOLDER } from './preflight.ts';
 import { layoutAt, planRoute, routeRequest } from './route.ts';
-import { DEFAULT_FLAGS } from './server-flags.ts';
 import { memberOf } from './versions.ts';
 
 const [OLD, NEW] = ['old' as Fingerprint, 'new' as Fingerprint];

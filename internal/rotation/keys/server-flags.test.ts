@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { readExtraArgs } from '../../../pkg/machineconfig/extra-args.ts';
-import { DEFAULT_FLAGS, issuerUrlsOf, serverFlagsOf } from './server-flags.ts';
+import { DEFAULT_FLAGS } from '../../../test/builders/server-flags.ts';
+import { issuerUrlsOf, serverFlagsOf } from './server-flags.ts';
 
 const single = (args) => `version: v1alpha1\ncluster:\n  apiServer:\n    extraArgs: ${args}\n`;
 const typed = (args) => `${single('{etcd-prefix: /ignored}')}---\nkind: KubeAPIServerConfig\nextraArgs: ${args}\n`;

@@ -41,9 +41,6 @@ export function serverFlagsOf({ apiServer, etcd, apiServerMounts = [] }: ExtraAr
   };
 }
 
-/** The flags of a control plane without `extraArgs`. */
-export const DEFAULT_FLAGS: ServerFlags = serverFlagsOf({ apiServer: new Map(), etcd: new Map() });
-
 /** The quota that a value of `--quota-backend-bytes` means: 0 is the default, and a negative value is no quota. */
 export function quotaOf(value: string | undefined): number {
   const bytes = Number(value?.replaceAll('_', ''));

@@ -16,9 +16,6 @@ const NODE_GROUP = 'system:bootstrappers:nodes';
 const INVENTORY = { annotation: 'config.k8s.io/owning-inventory', name: 'talos-bootstrap-manifests-inventory' };
 const FIELD_MANAGER = 'talos';
 
-/** How long kube-apiserver keeps accepting a token whose Secret was deleted. */
-export const TOKEN_CACHE_MS = 10_000;
-
 /** The name of a bootstrap token's Secret in kube-system. The name contains only the public token ID. */
 export function bootstrapSecretName(token: Secret<'token'>): string {
   return `bootstrap-token-${bootstrapTokenId(token)}`;

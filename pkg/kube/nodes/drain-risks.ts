@@ -1,51 +1,24 @@
 import type { PodObject } from '../objects.ts';
-import type { KubeClient } from '../transport/client.ts';
-import { isFinished, podsOnNodes } from '../workloads/pods.ts';
+import { isFinished } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
-import { type BudgetKind, readBudgets } from './budgets.ts';
 import { planDrain } from './drain-plan.ts';
 
-/** What draining some nodes would destroy or wait for indefinitely. Each entry is `namespace/name`. */
-export interface DrainRisks {
+/** What draining some nodes would destroy, as their pods show it. Each entry is `namespace/name`. */
+export interface PodRisks {
   /** Pods without a controller: nothing recreates them. */
   readonly barePods: readonly string[];
   /** Pods with an emptyDir that may hold more than scratch files. */
   readonly emptyDirPods: readonly string[];
-  /** PodDisruptionBudgets that would block the drain even if all their pods were healthy. */
-  readonly impossibleBudgets: readonly string[];
-  /** PodDisruptionBudgets that allow no eviction now, but that a Kubernetes operator may relax after the cordon. */
-  readonly operatedBudgets: readonly string[];
   /** Pods that mount a PersistentVolumeClaim, or serve volumes from the node's disks. */
   readonly storagePods: readonly string[];
   /** Those that serve volumes, each with the product that reports on them. */
   readonly storageDaemons: readonly { readonly pod: string; readonly reportedBy: string | undefined }[];
 }
 
-/** Reads the risks of draining `nodes` one at a time. With `isOnlyNode`, an evicted pod cannot start elsewhere. */
-export async function readDrainRisks(
-  client: KubeClient,
-  nodes: readonly string[],
-  { isOnlyNode }: { readonly isOnlyNode: boolean },
-): Promise<DrainRisks> {
-  const pods = await podsOnNodes(client, nodes);
-  const verdicts = await Promise.all(evictedOf(pods).map(await readBudgets(client, { isOnlyNode })));
-  const budgetsOf = (kind: BudgetKind): string[] => [
-    ...new Set(
-      verdicts
-        .filter((each) => each.kind === kind && (kind !== 'operated' || each.refusal))
-        .flatMap(({ budgets }) => budgets.map(({ name }) => name)),
-    ),
-  ];
-  return { ...podRisksOf(pods), impossibleBudgets: budgetsOf('impossible'), operatedBudgets: budgetsOf('operated') };
-}
-
 function evictedOf(pods: readonly PodObject[]): PodObject[] {
   const uids = new Set(planDrain(pods).evict.flatMap(({ uid, leaving }) => (leaving ? [] : uid)));
   return pods.filter((pod) => uids.has(pod.metadata.uid) && !isFinished(pod));
 }
-
-/** The risks that the pods themselves show. */
-export type PodRisks = Omit<DrainRisks, 'impossibleBudgets' | 'operatedBudgets'>;
 
 /** Finds those risks among all the pods of some nodes. */
 export function podRisksOf(all: readonly PodObject[]): PodRisks {

@@ -38,19 +38,7 @@ export async function whyPodCannotReturn(client: KubeClient, pod: PodObject): Pr
     owner?.apiVersion === 'apps/v1' && TEMPLATE_OWNERS.includes(owner.kind)
       ? await find<WorkloadObject>(client, ['apis', 'apps', 'v1'], namespace, owner.kind, owner.name)
       : undefined;
-  return lossIn(await tryPods(client, [pod], controller));
-}
-
-/** Why the pods of a workload would not come back from its current template. */
-export async function whyWorkloadCannotReturn(
-  client: KubeClient,
-  name: WorkloadName,
-  workload: WorkloadObject,
-): Promise<NoComeback | undefined> {
-  return lossIn(await tryWorkload(client, name, workload));
-}
-
-function lossIn(trial: Trial): NoComeback | undefined {
+  const trial = await tryPods(client, [pod], controller);
   return trial === 'quota-full' ? undefined : trial;
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aMeta, aPod } from '../../../test/builders/kube-objects.ts';
 import { startKubeServer } from '../../../test/builders/kube-server.ts';
-import { listStalePods } from '../index.ts';
+import { listPodOwners, predates } from './owners.ts';
 
 const NOON = Date.UTC(2026, 10, 5, 12);
 const APPS = 'apps/v1';
@@ -24,7 +24,8 @@ async function staleOf(pods: readonly object[], startedBefore = NOON + 1) {
       },
     }),
   });
-  return { groups: await listStalePods(server.client(), { startedBefore }), seen: server.seen };
+  const groups = await listPodOwners(server.client(), {}, (pod) => predates(pod, startedBefore));
+  return { groups: groups.map(({ traits: _traits, ...pods }) => pods), seen: server.seen };
 }
 
 describe('listing pods that may have cached the old root CA', () => {

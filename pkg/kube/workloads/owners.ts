@@ -33,31 +33,17 @@ export interface PodGroup extends StalePods {
   readonly traits: readonly PodTraits[];
 }
 
-/** Selects the pods that have not been restarted since a given time. */
-export interface StaleQuery extends CallOptions {
-  /** Match pods created before this time (ms since the epoch) with a container that started before it or soon after. */
-  readonly startedBefore: number;
+/** Selects the pods to list. */
+export interface PodQuery extends CallOptions {
   readonly namespace?: string | undefined;
   /** In kubectl's syntax. */
   readonly labelSelector?: string | undefined;
 }
 
-/**
- * Lists the pods that mount `kube-root-ca.crt` and have a container that started before `startedBefore`. They are
- * grouped by owner and sorted by namespace, owner kind and name. A program that reads the CA only at startup still has
- * the old one. A program that reloads the file has the new one within some minutes, but is listed too, because the two
- * cannot be told apart.
- */
-export async function listStalePods(client: KubeClient, query: StaleQuery): Promise<readonly StalePods[]> {
-  const { startedBefore, ...rest } = query;
-  const groups = await listPodOwners(client, rest, (pod) => predates(pod, startedBefore));
-  return groups.map(({ traits: _traits, ...pods }) => pods);
-}
-
-/** Groups the running pods that mount `kube-root-ca.crt` and match `isStale` by owner. Sorted like `listStalePods`. */
+/** Groups the running pods that mount `kube-root-ca.crt` and match `isStale` by owner, sorted by namespace, kind and name. */
 export async function listPodOwners(
   client: KubeClient,
-  query: Omit<StaleQuery, 'startedBefore'>,
+  query: PodQuery,
   isStale: (pod: PodObject) => boolean,
 ): Promise<readonly PodGroup[]> {
   return await groupPodOwners(client, query, (pod) => isStale(pod) && mountsRootCa(pod));
@@ -66,7 +52,7 @@ export async function listPodOwners(
 /** Groups all running pods that match by owner, whatever they mount. Omits static pods. */
 export async function groupPodOwners(
   client: KubeClient,
-  query: Omit<StaleQuery, 'startedBefore'>,
+  query: PodQuery,
   matches: (pod: PodObject) => boolean,
 ): Promise<readonly PodGroup[]> {
   // Pods are listed by name, so the previous one is usually a replica of the same workload.
@@ -112,7 +98,7 @@ export function isRestartAfter(requestedAt: number | undefined, moment: number):
   return requestedAt !== undefined && requestedAt >= Math.floor(moment / 1_000) * 1_000;
 }
 
-function predates(pod: PodObject, moment: number): boolean {
+export function predates(pod: PodObject, moment: number): boolean {
   return madeAt(pod) < moment && startOf(pod) < moment + REWRITTEN_WITHIN_MS;
 }
 
@@ -167,7 +153,7 @@ function startOf(pod: PodObject): number {
 
 async function deploymentsByReplicaSet(
   client: KubeClient,
-  { namespace, labelSelector: _ofPods, ...options }: Omit<StaleQuery, 'startedBefore'>,
+  { namespace, labelSelector: _ofPods, ...options }: PodQuery,
 ): Promise<ReadonlyMap<string, string>> {
   const path = pathOf(
     'apis',

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { aMeta, aWorkload } from '../../../test/builders/kube-objects.ts';
 import { aStatus, startKubeServer } from '../../../test/builders/kube-server.ts';
 import {
-  exhaustedBudget,
+  coveringBudgets,
   readWorkload,
   restartAskedAt,
   restartWorkload,
@@ -138,7 +138,9 @@ function aBudget(name: string, disruptionsAllowed: number, overrides: { metadata
 
 async function heldBy(workload: string, budgets: readonly object[]) {
   await using server = await startKubeServer({ answer: () => ({ json: { items: budgets } }) });
-  const budget = await exhaustedBudget(server.client(), 'default', aWorkload(workload));
+  const budget = (await coveringBudgets(server.client(), 'default', aWorkload(workload))).find(
+    (each) => each.exhausted,
+  );
   return { budget, asked: server.seen.map(({ path }) => path) };
 }
 
@@ -153,7 +155,7 @@ describe('PodDisruptionBudgets', () => {
   it('block a workload restart if any budget allows no disruption, and that budget is reported with its pod counts', async () => {
     const { budget } = await heldBy('web', [aBudget('lenient', 1), aBudget('web-pdb', 0)]);
 
-    expect(budget).toEqual({ name: 'web-pdb', message: 'it needs 2 healthy pods and has 2' });
+    expect(budget).toEqual({ name: 'web-pdb', exhausted: 'it needs 2 healthy pods and has 2' });
   });
 
   it('do not block the restart of a workload whose pods they do not select', async () => {
@@ -166,7 +168,7 @@ describe('PodDisruptionBudgets', () => {
   ])('block a workload restart if the budget status is not up to date (it %s)', async (_what, budget) => {
     expect((await heldBy('web', [budget])).budget).toEqual({
       name: 'web-pdb',
-      message: 'its status is not up to date',
+      exhausted: 'its status is not up to date',
     });
   });
 });

@@ -128,27 +128,6 @@ export function rolloutState(kind: WorkloadName['kind'], workload: WorkloadObjec
   return { done: true };
 }
 
-/** A PodDisruptionBudget that currently allows no disruption of a workload's pods. */
-export interface ExhaustedBudget {
-  readonly name: string;
-  /** Why it allows none, with the pod counts from its status. */
-  readonly message: string;
-}
-
-/**
- * The first PodDisruptionBudget that covers the workload's pods and allows no disruption or has an outdated status.
- * Only evictions respect budgets and rollouts do not, so call this before starting a rollout.
- */
-export async function exhaustedBudget(
-  client: KubeClient,
-  namespace: string,
-  workload: WorkloadObject,
-  options: CallOptions = {},
-): Promise<ExhaustedBudget | undefined> {
-  const budget = (await coveringBudgets(client, namespace, workload, options)).find(({ exhausted }) => exhausted);
-  return budget?.exhausted === undefined ? undefined : { name: budget.name, message: budget.exhausted };
-}
-
 /** A PodDisruptionBudget that covers a workload's pods. */
 export interface CoveringBudget {
   readonly name: string;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decodeMachineConfig, lineAt, lineEnd, lineStart, placeAt, sourceText } from './source.ts';
+import { lineAt, lineEnd, lineStart, placeAt, sourceText } from './source.ts';
 
 const fault = (read: () => unknown) => {
   try {
@@ -55,17 +55,6 @@ describe('the text of a machine config', () => {
     expect(fault(() => sourceText('a:\n  b: \ud83d', 'cp-1'))).toMatchObject({
       kind: 'not-utf8',
       message: 'cp-1, line 2: holds half of a surrogate pair, which UTF-8 cannot carry',
-    });
-  });
-
-  it('is decoded from UTF-8 with its byte order mark, and invalid bytes are refused', () => {
-    const bytes = (text: string, ...rest: number[]) => new Uint8Array([...new TextEncoder().encode(text), ...rest]);
-
-    expect(decodeMachineConfig(bytes('\uFEFFä: 1\n'))).toBe('\uFEFFä: 1\n');
-    expect(fault(() => decodeMachineConfig(bytes('a: 1\nb: ', 0xc3), 'cp-1'))).toEqual({
-      kind: 'not-utf8',
-      message: 'cp-1, line 2: the bytes are not UTF-8; Talos reads UTF-8 only',
-      hasCause: true,
     });
   });
 });

@@ -12,21 +12,6 @@ export interface SourceText {
 }
 
 /**
- * Decodes a configuration as UTF-8, keeping any byte order mark.
- *
- * @throws {MachineConfigError} `not-utf8` with the line of the first byte that is not UTF-8.
- */
-export function decodeMachineConfig(bytes: Uint8Array, where?: string): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (cause) {
-    const readable = new TextDecoder().decode(bytes);
-    const line = lineAt(readable, Math.max(readable.indexOf('\uFFFD'), 0));
-    throw new MachineConfigError('not-utf8', 'the bytes are not UTF-8; Talos reads UTF-8 only', { where, line, cause });
-  }
-}
-
-/**
  * Before parsing, refuses text that is too large or has characters that YAML parsers disagree on.
  *
  * @throws {MachineConfigError} `too-large`, `not-utf8` or `not-yaml`.

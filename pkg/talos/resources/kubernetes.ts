@@ -1,20 +1,7 @@
-import { parse } from 'yaml';
-import {
-  ConfigStatusSpec,
-  NodenameSpec,
-  SecretsStatusSpec,
-  StaticPodStatusSpec,
-} from '../../../proto/generated/talos/resources/k8s.ts';
-import { KubernetesCertsSpec, KubernetesRootSpec } from '../../../proto/generated/talos/resources/secrets.ts';
+import { NodenameSpec, SecretsStatusSpec, StaticPodStatusSpec } from '../../../proto/generated/talos/resources/k8s.ts';
+import { KubernetesRootSpec } from '../../../proto/generated/talos/resources/secrets.ts';
 import type { Certificate, Fingerprint } from '../../pki/index.ts';
-import {
-  type CertificatesOfKey,
-  readAccepted,
-  readAddress,
-  readBundle,
-  readKeyFingerprint,
-  readPair,
-} from '../fields.ts';
+import { type CertificatesOfKey, readAccepted, readAddress, readKeyFingerprint, readPair } from '../fields.ts';
 import type { ResourceKind } from '../resource.ts';
 import {
   type EncryptionEntry,
@@ -77,68 +64,6 @@ export const KUBERNETES_ROOT: ResourceKind<KubernetesRoot> = {
 
 function legacyKey(provider: string, name: string, secret: string): EncryptionKeyReference[] {
   return secret === '' ? [] : [{ provider, name, fingerprint: encryptionKeyFingerprint(secret) }];
-}
-
-/** What a kubeconfig trusts and presents; its key is dropped when the resource is read. */
-export interface KubeconfigCertificates {
-  readonly server: string;
-  readonly trust: readonly Certificate[];
-  readonly client: readonly Certificate[];
-}
-
-/**
- * The certificates in the kubeconfigs of the control plane components, from the resource `KubernetesSecrets`.
- * `SecretStatuses` reports which version of that resource is on disk.
- */
-export interface KubernetesCertificates {
-  readonly scheduler: KubeconfigCertificates | undefined;
-  readonly controllerManager: KubeconfigCertificates | undefined;
-  readonly localhostAdmin: KubeconfigCertificates | undefined;
-  readonly admin: KubeconfigCertificates | undefined;
-}
-
-export const KUBERNETES_CERTIFICATES: ResourceKind<KubernetesCertificates> = {
-  type: 'KubernetesSecrets.secrets.talos.dev',
-  namespace: 'secrets',
-  id: 'k8s-certs',
-  decode(bytes) {
-    const spec = KubernetesCertsSpec.decode(bytes);
-    return {
-      scheduler: readKubeconfig(spec.schedulerKubeconfig, 'schedulerKubeconfig'),
-      controllerManager: readKubeconfig(spec.controllerManagerKubeconfig, 'controllerManagerKubeconfig'),
-      localhostAdmin: readKubeconfig(spec.localhostAdminKubeconfig, 'localhostAdminKubeconfig'),
-      admin: readKubeconfig(spec.adminKubeconfig, 'adminKubeconfig'),
-    };
-  },
-};
-
-interface KubeconfigDocument {
-  readonly clusters?: readonly {
-    readonly cluster?: { readonly server?: string; readonly 'certificate-authority-data'?: string };
-  }[];
-  readonly users?: readonly { readonly user?: { readonly 'client-certificate-data'?: string } }[];
-}
-
-function readKubeconfig(text: string, field: string): KubeconfigCertificates | undefined {
-  if (text === '') return undefined;
-  const document = readKubeconfigDocument(text, field);
-  const cluster = document.clusters?.[0]?.cluster;
-  const user = document.users?.[0]?.user;
-  const pem = (data: string | undefined) => Buffer.from(data ?? '', 'base64');
-  return {
-    server: cluster?.server ?? '',
-    trust: readBundle(pem(cluster?.['certificate-authority-data']), `KubernetesSecrets ${field} CA`),
-    client: readBundle(pem(user?.['client-certificate-data']), `KubernetesSecrets ${field} client`),
-  };
-}
-
-function readKubeconfigDocument(text: string, field: string): KubeconfigDocument {
-  try {
-    return (parse(text) ?? {}) as KubeconfigDocument;
-  } catch {
-    // Omit the cause: a YAML error quotes the line, which may hold the key.
-    throw new Error(`KubernetesSecrets ${field} is not YAML`);
-  }
 }
 
 /** The name of this node's Kubernetes Node object. */
@@ -210,16 +135,5 @@ export const SECRET_STATUS: ResourceKind<WrittenStatus> = {
   decode(bytes) {
     const { ready, version, etcdCaFingerprint } = SecretsStatusSpec.decode(bytes);
     return { ready, version, ...(etcdCaFingerprint && { etcdCas: etcdCaFingerprint }) };
-  },
-};
-
-/** The resource that reports whether the static pods' configuration files are on disk. */
-export const CONFIG_STATUS: ResourceKind<WrittenStatus> = {
-  type: 'ConfigStatuses.kubernetes.talos.dev',
-  namespace: 'controlplane',
-  id: 'static-pods',
-  decode(bytes) {
-    const spec = ConfigStatusSpec.decode(bytes);
-    return { ready: spec.ready, version: spec.version };
   },
 };

@@ -3,9 +3,7 @@ import {
   EtcdCertsSpec,
   EtcdRootSpec,
   KubeletSpec,
-  KubernetesDynamicCertsSpec,
   OSRootSpec,
-  TrustdCertsSpec,
 } from '../../../proto/generated/talos/resources/secrets.ts';
 import { type Certificate, type Fingerprint, joinFingerprints, Secret } from '../../pki/index.ts';
 import { type CertificatesOfKey, readAccepted, readAddress, readPair } from '../fields.ts';
@@ -87,27 +85,6 @@ export const ETCD_CERTIFICATES: ResourceKind<EtcdCertificates> = {
   },
 };
 
-/** The API server's leaf certificates: serving (followed by the issuing CA), kubelet client and front-proxy client. */
-export interface KubernetesDynamicCertificates {
-  readonly apiServer: CertificatesOfKey | undefined;
-  readonly kubeletClient: CertificatesOfKey | undefined;
-  readonly frontProxy: CertificatesOfKey | undefined;
-}
-
-export const KUBERNETES_DYNAMIC_CERTIFICATES: ResourceKind<KubernetesDynamicCertificates> = {
-  type: 'KubernetesDynamicCerts.secrets.talos.dev',
-  namespace: NAMESPACE,
-  id: 'k8s-dynamic-certs',
-  decode(bytes) {
-    const spec = KubernetesDynamicCertsSpec.decode(bytes);
-    return {
-      apiServer: readPair(spec.apiServer, 'KubernetesDynamicCerts apiServer'),
-      kubeletClient: readPair(spec.apiServerKubeletClient, 'KubernetesDynamicCerts apiServerKubeletClient'),
-      frontProxy: readPair(spec.frontProxy, 'KubernetesDynamicCerts frontProxy'),
-    };
-  },
-};
-
 /** apid's certificates and accepted CAs. A worker gets its list of accepted CAs from a control plane's trustd. */
 export interface ApiCertificates {
   readonly server: CertificatesOfKey | undefined;
@@ -125,25 +102,6 @@ export const API_CERTIFICATES: ResourceKind<ApiCertificates> = {
       server: readPair(spec.server, 'ApiCertificates/api server'),
       client: readPair(spec.client, 'ApiCertificates/api client'),
       accepted: readAccepted(spec.acceptedCAs, 'ApiCertificates/api acceptedCAs'),
-    };
-  },
-};
-
-/** trustd's serving certificate and accepted CAs. Control planes only. */
-export interface TrustdCertificates {
-  readonly server: CertificatesOfKey | undefined;
-  readonly accepted: readonly Certificate[];
-}
-
-export const TRUSTD_CERTIFICATES: ResourceKind<TrustdCertificates> = {
-  type: 'TrustdCertificates.secrets.talos.dev',
-  namespace: NAMESPACE,
-  id: 'trustd',
-  decode(bytes) {
-    const spec = TrustdCertsSpec.decode(bytes);
-    return {
-      server: readPair(spec.server, 'TrustdCertificates/trustd server'),
-      accepted: readAccepted(spec.acceptedCAs, 'TrustdCertificates/trustd acceptedCAs'),
     };
   },
 };

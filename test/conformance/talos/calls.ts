@@ -5,16 +5,14 @@ import {
   createTalosMachine,
   ETCD_ROOT,
   KUBERNETES_ROOT,
-  MACHINE_STATUS,
-  MACHINE_TYPE,
   MEMBER,
   NODENAME,
   OS_ROOT,
   type ResourceKind,
-  SERVICE,
   STATIC_POD_STATUS,
   type TalosMachine,
 } from '../../../pkg/talos/index.ts';
+import { MACHINE_STATUS, MACHINE_TYPE, SERVICE } from '../../support/talos-resources.ts';
 import { failureOf, PATIENT } from './subject.ts';
 import type { Subject } from './target.ts';
 

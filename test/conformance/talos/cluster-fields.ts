@@ -2,13 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { Certificate } from '../../../pkg/pki/index.ts';
-import {
-  API_CERTIFICATES,
-  KUBERNETES_DYNAMIC_CERTIFICATES,
-  KUBERNETES_ROOT,
-  probeTls,
-  TRUSTD_CERTIFICATES,
-} from '../../../pkg/talos/index.ts';
+import { API_CERTIFICATES, KUBERNETES_ROOT, probeTls } from '../../../pkg/talos/index.ts';
+import { KUBERNETES_DYNAMIC_CERTIFICATES, TRUSTD_CERTIFICATES } from '../../support/talos-resources.ts';
 import { setValue } from './documents.ts';
 import { TALOS_CHAIN } from './kinds.ts';
 import { KUBERNETES_ROW, seeRow } from './rows.ts';

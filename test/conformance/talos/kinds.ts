@@ -1,18 +1,20 @@
 import {
   API_CERTIFICATES,
-  CONFIG_STATUS,
   ETCD_CERTIFICATES,
   ETCD_ROOT,
   KUBELET_SECRETS,
-  KUBERNETES_CERTIFICATES,
-  KUBERNETES_DYNAMIC_CERTIFICATES,
   KUBERNETES_ROOT,
   OS_ROOT,
   PKI_STATUS,
   type ResourceKind,
   SECRET_STATUS,
-  TRUSTD_CERTIFICATES,
 } from '../../../pkg/talos/index.ts';
+import {
+  CONFIG_STATUS,
+  KUBERNETES_CERTIFICATES,
+  KUBERNETES_DYNAMIC_CERTIFICATES,
+  TRUSTD_CERTIFICATES,
+} from '../../support/talos-resources.ts';
 
 /** Every resource that a change of a CA or key may update. */
 export const PKI_KINDS: Readonly<Record<string, ResourceKind<unknown>>> = {

@@ -1,13 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { type Certificate, parseCertificates } from '../../../pkg/pki/index.ts';
-import {
-  type CertificatesOfKey,
-  KUBELET_SECRETS,
-  KUBERNETES_DYNAMIC_CERTIFICATES,
-  KUBERNETES_ROOT,
-  probeTls,
-} from '../../../pkg/talos/index.ts';
+import { type CertificatesOfKey, KUBELET_SECRETS, KUBERNETES_ROOT, probeTls } from '../../../pkg/talos/index.ts';
+import { KUBERNETES_DYNAMIC_CERTIFICATES } from '../../support/talos-resources.ts';
 import { ALWAYS, KUBELET_CLIENT, KUBERNETES_CHAIN, STATIC_PODS } from './kinds.ts';
 import { byKind, caOf, prints, type StagedChanges, signedBy } from './staging.ts';
 import { PATIENT, until } from './subject.ts';

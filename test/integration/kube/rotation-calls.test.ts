@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import {
   cordonNode,
+  coveringBudgets,
   createEvent,
   createLease,
   deleteAggregatorAuth,
   deleteLease,
   drainRound,
-  exhaustedBudget,
   type KubeClient,
   listApiServices,
   listNodes,
+  listPodOwners,
   listRootCas,
   listSigningRequests,
-  listStalePods,
   listTalosAccess,
   podsOnNode,
   readAggregatorAuth,
@@ -25,6 +25,7 @@ import {
   updateLease,
   whyNotReady,
 } from '../../../pkg/kube/index.ts';
+import { predates } from '../../../pkg/kube/workloads/owners.ts';
 import { startKubeServer } from '../../builders/kube-server.ts';
 import { describeReal } from '../../support/real.ts';
 import { CONTROL_PLANE_TOOLS, type ControlPlane, startControlPlane } from './control-plane.ts';
@@ -121,12 +122,13 @@ describeReal("Ichor's Kubernetes client code, on a real control plane", { tools:
 
   it('reports when the budget of a Deployment allows a restart, and when the rollout is done', async () => {
     const web = { kind: 'Deployment', namespace: 'default', name: 'web' } as const;
-    const budget = async () => exhaustedBudget(client, 'default', await readWorkload(client, web));
+    const budget = async () =>
+      (await coveringBudgets(client, 'default', await readWorkload(client, web))).find((each) => each.exhausted);
     const rollout = async () => rolloutState('Deployment', await readWorkload(client, web));
     const before = await podNames('web');
     const at = Date.UTC(2026, 10, 5, 12);
 
-    expect(await budget()).toEqual({ name: 'web-pdb', message: 'it needs 2 healthy pods and has 2' });
+    expect(await budget()).toMatchObject({ name: 'web-pdb', exhausted: 'it needs 2 healthy pods and has 2' });
     await client.request({
       method: 'PATCH',
       path: `${BUDGETS}/web-pdb`,
@@ -165,9 +167,9 @@ describeReal("Ichor's Kubernetes client code, on a real control plane", { tools:
 
   it('groups the pods that started before a given time by their Deployment', async () => {
     await expect
-      .poll(() => listStalePods(client, { startedBefore: Date.now() + 60_000 }), LONG)
+      .poll(() => listPodOwners(client, {}, (pod) => predates(pod, Date.now() + 60_000)), LONG)
       .toMatchObject([{ owner: 'Deployment', namespace: 'default', name: 'web', restartable: true }]);
-    expect(await listStalePods(client, { startedBefore: Date.now() - 3_600_000 })).toEqual([]);
+    expect(await listPodOwners(client, {}, (pod) => predates(pod, Date.now() - 3_600_000))).toEqual([]);
   });
 
   it('creates and renews a Lease, and gets a conflict when updating or deleting an outdated version', async () => {

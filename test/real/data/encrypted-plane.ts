@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer } from 'node:tls';
 import { promisify } from 'node:util';
-import type { ReadEtcdOptions } from '../../../pkg/etcd/index.ts';
 import type { KubeClient, RewriteProgress } from '../../../pkg/kube/index.ts';
 import { type EncryptionKey, issueLeaf, toPkcs8 } from '../../../pkg/pki/index.ts';
 import type { ApiServer, ControlPlane } from '../../integration/kube/control-plane.ts';
+import type { ReadEtcdOptions } from '../../support/read-etcd.ts';
 import { toolPath } from '../../tools/tools.ts';
 
 export const DATA_TOOLS = ['etcd', 'etcdctl', 'kube-apiserver'] as const;

@@ -1,9 +1,11 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { type Census, objectsNotUnder, objectsUnder, readEtcd, takeCensus } from '../../../pkg/etcd/index.ts';
+import { type Census, countEntries, takeCensus } from '../../../pkg/etcd/index.ts';
 import { type KubeClient, type RewriteProgress, resolveResources, rewriteSlice } from '../../../pkg/kube/index.ts';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
 import { type ControlPlane, freePort, startControlPlane } from '../../integration/kube/control-plane.ts';
+import { objectsNotUnder, objectsUnder } from '../../support/census.ts';
+import { readEtcd } from '../../support/read-etcd.ts';
 import { describeReal } from '../../support/real.ts';
 import {
   createSecrets,
@@ -73,15 +75,10 @@ describeReal('the rewrite of encrypted objects on a real API server', { tools: D
 
   it("counts the same number of objects under the old key through etcd's client port as from a snapshot", async () => {
     using etcd = await etcdOverTls(plane);
-    const read = (port: number | undefined): Promise<Census> =>
-      takeCensus({ direct: () => readEtcd({ ...etcd, port }), snapshot: () => snapshotOf(plane) });
 
-    const results = [await read(etcd.port), await read(await freePort())];
+    const results = [await countEntries(readEtcd(etcd), {}), await takeCensus({ snapshot: () => snapshotOf(plane) })];
 
-    expect(results.map((each) => [each.source, objectsUnder(each, OLD).count])).toEqual([
-      ['etcd', 607],
-      ['snapshot', 607],
-    ]);
+    expect(results.map((each) => objectsUnder(each, OLD).count)).toEqual([607, 607]);
   });
 
   it('reports the object whose update an unreachable webhook blocks, and rewrites the others', async () => {

@@ -6,7 +6,6 @@ import type { Decision } from '../../../internal/rotation/decision.ts';
 import type { KeyRule } from '../../../internal/rotation/keys/context.ts';
 import type { KeyEffect } from '../../../internal/rotation/keys/effects.ts';
 import { layoutAt, type Position, type Route } from '../../../internal/rotation/keys/route.ts';
-import { DEFAULT_FLAGS } from '../../../internal/rotation/keys/server-flags.ts';
 import { keyContextOf } from '../../../internal/rotation/tracks.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { connectEtcd } from '../../../pkg/etcd/index.ts';
@@ -14,6 +13,7 @@ import { type KubeClient, readServerMetrics } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, layoutValues } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf } from '../../../pkg/pki/index.ts';
 import { anObservation } from '../../builders/rotation.ts';
+import { DEFAULT_FLAGS } from '../../builders/server-flags.ts';
 import { type ControlPlane, startControlPlane } from '../../integration/kube/control-plane.ts';
 import { etcdOverTls, serverWith, snapshotOf, tool } from './encrypted-plane.ts';
 

@@ -1,4 +1,4 @@
-import type { CallOptions, TalosMachine } from './machine.ts';
+import type { CallOptions, TalosMachine } from '../../pkg/talos/machine.ts';
 
 /**
  * An identifier of the running apid process, which changes when apid restarts or the node reboots. Undefined if the

@@ -1,7 +1,7 @@
 import type { ServiceError } from '@grpc/grpc-js';
+import { addressOf, call, connect, type EtcdEndpoint, MAX_MESSAGE_BYTES } from '../../pkg/etcd/connect.ts';
+import { type EtcdEntry, EtcdError } from '../../pkg/etcd/entry.ts';
 import type { KVClient, RangeRequest, RangeResponse } from '../../proto/generated/etcd/kv.ts';
-import { addressOf, call, connect, type EtcdEndpoint, MAX_MESSAGE_BYTES } from './connect.ts';
-import { type EtcdEntry, EtcdError } from './entry.ts';
 
 /** One etcd member, and what to read from it. */
 export interface ReadEtcdOptions extends EtcdEndpoint {
