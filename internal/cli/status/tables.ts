@@ -26,16 +26,14 @@ export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secr
   return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED', 'KEY'], ...rows]);
 }
 
-/**
- * Formats the table of nodes, then why each NotReady node is not ready. Read errors are printed as findings instead.
- */
+/** Formats the table of nodes, then why each Node is not ready. Other faults are printed as findings. */
 export function nodeTable(machines: readonly MachineStatus[], cordoned: readonly string[] = []): string {
   const heading = ['NODE', 'ROLE', 'VERSION', 'STATUS', 'CERTIFICATE AUTHORITIES'];
-  const rows = machines.map(({ name, role, version, node, standing, problem }) => [
+  const rows = machines.map(({ name, role, version, node, standing, problem, unhealthy }) => [
     name,
     role,
     version ?? 'unknown',
-    `${isNotReady(node) ? 'NotReady' : node}${cordoned.includes(name) ? ',Cordoned' : ''}`,
+    `${isNotReady(node) || unhealthy ? 'NotReady' : node}${cordoned.includes(name) ? ',Cordoned' : ''}`,
     problem === null ? caStates(standing) : 'unknown',
   ]);
   const problems = machines

@@ -22,6 +22,7 @@ import { type Material, readMaterials } from './materials.ts';
 import { otherCaLines } from './other-cas.ts';
 import { operationStanding } from './progress.ts';
 import { type AssessmentPorts, assessCluster } from './read-assessment.ts';
+import { unhealthyPlanes } from './unhealthy-planes.ts';
 
 /** The live state of a cluster. */
 export interface ClusterStatus extends Assessment {
@@ -73,6 +74,7 @@ export async function clusterStatus({
   const { underWay, lost, stranded, partial } = stored;
   const { rebootRequired, exposed, unconfirmed, leftOut } = compared;
   const drift = compared.drift.map(({ line }) => line);
+  const unhealthy = unhealthyPlanes(compared);
   const { bundle } = await store.readState();
   const shown = underWay ?? (await store.listOperations()).find(isStoppedBeforeStart);
   const policy = pairPolicy(await store.policies?.());
@@ -82,7 +84,10 @@ export async function clusterStatus({
     certificates: certificateStatuses(bundle, clock.now()),
     secrets: await readMaterials(store),
     ...(policy?.pair && { pair: { policy: policy.name, ...policy.pair } }),
-    machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
+    machines: observation.machines.map((machine) => ({
+      ...machineStatus(machine, secrets.unread.get(machine.name)),
+      ...(unhealthy.has(machine.name) && { unhealthy: unhealthy.get(machine.name) }),
+    })),
     cordoned: observation.machines.filter(({ node }) => node.known && node.value?.cordoned).map(({ name }) => name),
     incomplete: observation.machinesIncomplete ?? null,
     staleWorkloads: await currentStaleWorkloads(view, underWay, judged),
@@ -151,6 +156,8 @@ export interface MachineStatus {
   /** The CAs that the node reports as trusted. */
   readonly trusted: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
   readonly problem: string | null;
+  /** What is wrong with the node's etcd member or API server. */
+  readonly unhealthy?: string | undefined;
 }
 
 function machineStatus(

@@ -17,8 +17,8 @@ import { CLUSTER, startManagement } from '../journeys/controller/management.ts';
 import { createWitness } from '../journeys/witness.ts';
 
 export const version = '1.14.1';
-export const aWorld = (workers = 0) =>
-  createCluster(1, { controlPlanes: 1, workers, version, shape: shapeFor(version) });
+export const aWorld = (workers = 0, controlPlanes = 1) =>
+  createCluster(1, { controlPlanes, workers, version, shape: shapeFor(version) });
 export const heldIn = (world) => secretsInConfig(world.planes()[0].config, 'cp1').map(({ fingerprint }) => fingerprint);
 
 /** Calls the server's handlers as a user with every right. */
@@ -32,8 +32,8 @@ export function apiOf(witness, fleet, cluster) {
 }
 
 /** A simulated cluster that is registered with the real controller. */
-export async function aManagedCluster(workers = 0) {
-  const world = await aWorld(workers);
+export async function aManagedCluster(workers = 0, controlPlanes = 1) {
+  const world = await aWorld(workers, controlPlanes);
   const [witness, home] = [createWitness(world), aFolder()];
   const management = await startManagement(witness, home.path);
   onTestFinished(async () => {

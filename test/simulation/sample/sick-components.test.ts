@@ -91,6 +91,42 @@ describe('the status outside an operation', () => {
     expect(JSON.parse((await ichor(CHECK)).stdout).next.description).toMatch(/^Make \S+, \S+ reachable/);
   });
 
+  it.each(['etcd-stop', 'frozen-apiserver'] as const)(
+    'shows the node as NotReady under the fault %s',
+    async (fault) => {
+      const { world, ichor, sleep } = await aCluster(3);
+      createFaults(world).start(fault, 'cp2');
+      await sleep(60_000);
+
+      const { stdout } = await ichor('cluster status');
+
+      expect([...stdout.matchAll(/^cp\d +controlplane +\S+ +(\S+)/gm)].map(([, state]) => state)).toEqual([
+        'Ready',
+        'NotReady',
+        'Ready',
+      ]);
+    },
+  );
+
+  it.each(['etcd-stop', 'frozen-apiserver'] as const)('holds a policy until the fault %s ends', async (fault) => {
+    const { world, management, policy } = await aManagedCluster(0, 3);
+    const { api, wait } = management;
+    const faults = createFaults(world);
+    const reasons = (kind) => api.all(kind).map(({ status }) => status.conditions[0].reason);
+    faults.start(fault, 'cp2');
+    await wait(400_000);
+    await policy({ talosToken: { interval: '30s' } });
+    await wait(60_000);
+
+    expect(reasons('talosmachines')).toEqual(['Healthy', 'ControlPlaneUnhealthy', 'Healthy']);
+    expect(reasons('talosclusters')).toEqual(['ControlPlaneUnhealthy']);
+    expect(api.all('talosoperations')).toEqual([]);
+
+    faults.end(fault, undefined);
+    await wait(75_000);
+    expect(api.all('talosoperations')).not.toEqual([]);
+  });
+
   it('leaves a TalosCluster Ready, but not Healthy, under an etcd alarm', async () => {
     const { world, management } = await aManagedCluster();
     createFaults(world).start('alarm', undefined);
