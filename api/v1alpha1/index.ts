@@ -88,7 +88,6 @@ export { RotationSource, sourceName } from './source.ts';
 export {
   CA_STAGES,
   type CaStage,
-  caStageOf,
   isAtLeast,
   KEY_STAGES,
   type KeyStage,

@@ -40,9 +40,3 @@ export type OperationStage = (typeof OPERATION_STAGES)[number];
 export function isAtLeast(stage: OperationStage, other: OperationStage): boolean {
   return OPERATION_STAGES.indexOf(stage) >= OPERATION_STAGES.indexOf(other);
 }
-
-/** Narrows the stage of a CA rotation. Throws for a stage that only key rotations have. */
-export function caStageOf(stage: OperationStage): CaStage {
-  if (stage === 'Rewriting') throw new Error(`a CA rotation has no stage ${stage}`);
-  return stage;
-}

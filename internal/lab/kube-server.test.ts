@@ -26,10 +26,10 @@ import {
   frontProxyClientProfile,
   issueLeaf,
   kubernetesAdminProfile,
-  probeProfile,
   toPkcs8,
 } from '../../pkg/pki/index.ts';
 import { aKubeLab, type KubeLab } from '../../test/builders/kube-lab.ts';
+import { probeProfile } from '../../test/builders/probe-profile.ts';
 import { describeReal } from '../../test/support/real.ts';
 import { untilListening } from './listening.ts';
 

@@ -9,7 +9,6 @@ import {
   scanCertificates,
   writeCertificates,
 } from './certificate.ts';
-import { compareBundles, isSubset, sameBundle } from './compare.ts';
 import { writePemBlock } from './pem.ts';
 
 /** Made by talosctl 1.14.1 (`gen secrets`, `gen config`); the expected values were read by openssl 3.0. */
@@ -230,47 +229,5 @@ describe('reading a PEM certificate bundle', () => {
 
     expect(certificates.map(({ subject }) => subject)).toEqual(['O=etcd', 'O=etcd']);
     expect(problems.map(({ kind, line }) => ({ kind, line }))).toEqual([{ kind: 'duplicate', line: 11 }]);
-  });
-});
-
-describe('comparing a list of certificates with the expected list', () => {
-  const [a, b, c] = [os, kubernetes, etcd].map((text) => parseCertificate(text)) as [
-    ReturnType<typeof parseCertificate>,
-    ReturnType<typeof parseCertificate>,
-    ReturnType<typeof parseCertificate>,
-  ];
-
-  it('reports the missing, unexpected and repeated certificates', () => {
-    expect(compareBundles([a, b], [c, b, c])).toEqual({
-      missing: [a],
-      unexpected: [c, c],
-      repeated: [c],
-      reordered: false,
-    });
-  });
-
-  it('reports a second copy of an expected certificate as repeated, not as unexpected', () => {
-    expect(compareBundles([a], [a, a])).toEqual({ missing: [], unexpected: [], repeated: [a], reordered: false });
-  });
-
-  it('detects reordering among the certificates that are in both lists', () => {
-    expect(compareBundles([a, b], [b, a]).reordered).toBe(true);
-    expect(compareBundles([a, b], [b, c, a]).reordered).toBe(true);
-    expect(compareBundles([a, b, c], [b, a, c]).reordered).toBe(true);
-    expect(compareBundles([a, b, c], [a, c]).reordered).toBe(false);
-  });
-
-  it('treats the lists as equal only if they have the same certificates in the same order', () => {
-    expect(sameBundle([a, b], [parseCertificate(os.trimEnd()), b])).toBe(true);
-    expect(sameBundle([a, b], [b, a])).toBe(false);
-    expect(sameBundle([a, b], [a, c])).toBe(false);
-    expect(sameBundle([a], [a, b])).toBe(false);
-    expect(sameBundle([a, a], [a])).toBe(false);
-  });
-
-  it('detects that one list is a subset of the other, in any order', () => {
-    expect(isSubset([c, a], [a, b, c])).toBe(true);
-    expect(isSubset([], [a])).toBe(true);
-    expect(isSubset([a, b], [a])).toBe(false);
   });
 });

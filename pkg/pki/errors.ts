@@ -1,11 +1,5 @@
 /** The category of a PKI error. `invalid-pem` concerns the PEM encoding, and the others its content. */
-export type PkiErrorKind =
-  | 'invalid-pem'
-  | 'invalid-certificate'
-  | 'invalid-key'
-  | 'invalid-pkcs12'
-  | 'refused'
-  | 'unsupported';
+export type PkiErrorKind = 'invalid-pem' | 'invalid-certificate' | 'invalid-key' | 'refused' | 'unsupported';
 
 /** The location and cause of a {@link PkiError}. */
 export interface PkiErrorDetails {

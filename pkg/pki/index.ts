@@ -16,7 +16,6 @@ export {
   shortFingerprint,
   writeCertificates,
 } from './certificate.ts';
-export { type BundleDifference, compareBundles, isSubset, sameBundle } from './compare.ts';
 export {
   createEncryptionKey,
   type EncryptionKey,
@@ -26,7 +25,6 @@ export {
 export { PkiError, type PkiErrorDetails, type PkiErrorKind } from './errors.ts';
 export { certificateFault } from './go-certificate.ts';
 export { keyFault } from './go-key.ts';
-export { type CaSource, type ImportCaOptions, importCa } from './import.ts';
 export { certificatesInUse, checkChainOrder, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
 export {
   bootstrapTokenId,
@@ -51,7 +49,6 @@ export {
   issueLeaf,
   kubernetesAdminProfile,
   type LeafProfile,
-  probeProfile,
   signRequest,
   talosAdminProfile,
 } from './leaf.ts';

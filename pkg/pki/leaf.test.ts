@@ -7,7 +7,6 @@ import {
   issueLeaf,
   kubernetesAdminProfile,
   type LeafProfile,
-  probeProfile,
   talosAdminProfile,
 } from './leaf.ts';
 import { parsePem } from './pem.ts';
@@ -18,7 +17,6 @@ const HOUR = 3_600_000;
 const DIGITAL_SIGNATURE = 1;
 const KEY_ENCIPHERMENT = 4;
 const CLIENT = '1.3.6.1.5.5.7.3.2';
-const SERVER = '1.3.6.1.5.5.7.3.1';
 
 describe('issuing a leaf certificate', () => {
   it('sets the authority key identifier from the CA, but no subject key identifier or constraints', async () => {
@@ -190,8 +188,6 @@ const PROFILES: readonly (readonly [string, LeafProfile, string, number, string[
     [CLIENT],
     24,
   ],
-  ['a client probe', probeProfile({ now: MADE_AT, usage: 'client' }), 'CN=ichor-probe', DIGITAL_SIGNATURE, [CLIENT], 1],
-  ['a server probe', probeProfile({ now: MADE_AT, usage: 'server' }), 'CN=ichor-probe', DIGITAL_SIGNATURE, [SERVER], 1],
 ];
 
 describe('leaf certificate profiles', () => {

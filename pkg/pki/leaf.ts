@@ -136,15 +136,6 @@ export function frontProxyClientProfile(options: { readonly now: number }): Leaf
   return clientProfile('front-proxy-client', options.now);
 }
 
-/**
- * A certificate for probing which CA a server or client trusts. It is valid for an hour and has no organization, so it
- * has no rights in Talos or Kubernetes. etcd grants full access to any certificate from its CA, so keep the key in
- * memory only.
- */
-export function probeProfile(options: { readonly now: number; readonly usage: 'client' | 'server' }): LeafProfile {
-  return { subject: { cn: 'ichor-probe' }, usages: [options.usage], validityMs: HOUR_MS, now: options.now };
-}
-
 function clientProfile(cn: string, now: number): LeafProfile {
   return { subject: { cn }, usages: ['client'], keyUsages: ['digitalSignature', 'keyEncipherment'], now };
 }

@@ -31,8 +31,6 @@ export type {
 } from './machine.ts';
 export {
   probeTls,
-  proveRefused,
-  type RefusalProof,
   type TlsProbe,
   type TlsProbeOptions,
   type TlsVerdict,

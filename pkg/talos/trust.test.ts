@@ -2,9 +2,10 @@ import { createServer, type Server } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { aClient, aServerLeaf, aTalosCa, aTalosServer } from '../../test/builders/talos-server.ts';
+import { proveRefused } from '../../test/support/prove-refused.ts';
 import { type CertificateAndKey, issueLeaf, toPkcs8 } from '../pki/index.ts';
 import { isClockError, isWrongNameError } from './errors.ts';
-import { createTalosMachine, probeTls, proveRefused, TalosError, type TlsProbeOptions } from './index.ts';
+import { createTalosMachine, probeTls, TalosError, type TlsProbeOptions } from './index.ts';
 import { clockFailure } from './transport/connection.ts';
 import { TransportFailure } from './transport/failure.ts';
 

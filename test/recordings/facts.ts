@@ -1,7 +1,7 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { IssueLeaf } from '../../internal/engine/identities.ts';
 import type { Connections } from '../../internal/engine/index.ts';
-import { type Certificate, frontProxyClientProfile, parseCertificates, probeProfile } from '../../pkg/pki/index.ts';
+import { type Certificate, frontProxyClientProfile, parseCertificates } from '../../pkg/pki/index.ts';
 import {
   API_CERTIFICATES,
   ETCD_CERTIFICATES,
@@ -12,6 +12,7 @@ import {
   OS_ROOT,
   type TalosMachine,
 } from '../../pkg/talos/index.ts';
+import { probeProfile } from '../builders/probe-profile.ts';
 import { KUBERNETES_DYNAMIC_CERTIFICATES, TRUSTD_CERTIFICATES } from '../support/talos-resources.ts';
 import type { Facts } from './recording.ts';
 import type { Roles } from './roles.ts';

@@ -1,7 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Change } from '../../../pkg/machineconfig/index.ts';
 import { type CertificateAndKey, etcdClientProfile, issueLeaf } from '../../../pkg/pki/index.ts';
-import { ETCD_CERTIFICATES, ETCD_ROOT, probeTls, proveRefused, type TalosMachine } from '../../../pkg/talos/index.ts';
+import { ETCD_CERTIFICATES, ETCD_ROOT, probeTls, type TalosMachine } from '../../../pkg/talos/index.ts';
+import { proveRefused } from '../../support/prove-refused.ts';
 import { ALWAYS, ETCD_CHAIN, PKI_KINDS } from './kinds.ts';
 import { changeOf } from './material.ts';
 import { bring, caOf, prints, signedBy } from './staging.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type CertificateAndKey, issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
-import { API_CERTIFICATES, OS_ROOT, probeTls, proveRefused } from '../../../pkg/talos/index.ts';
+import { API_CERTIFICATES, OS_ROOT, probeTls } from '../../../pkg/talos/index.ts';
+import { proveRefused } from '../../support/prove-refused.ts';
 import { ALWAYS, TALOS_CHAIN } from './kinds.ts';
 import { caOf, prints, type StagedChanges, signedBy } from './staging.ts';
 import { eventually, failureOf, PATIENT, until } from './subject.ts';

@@ -3,9 +3,7 @@ import {
   type CaTarget,
   type Certificate,
   createServiceAccountKey,
-  importCa,
   lintRotation,
-  Secret,
   toPkcs8,
   verifyChain,
   writeCertificates,
@@ -145,28 +143,4 @@ describeWithOpenssl('openssl', () => {
       caution: expect.stringContaining('OpenSSL and Node refuse it'),
     });
   });
-
-  for (const algorithm of ['ed25519', 'ecdsa-p256', 'ecdsa-p384', 'rsa-2048'] as const) {
-    for (const [format, flags] of [
-      ['with the ciphers of today', []],
-      ['without encryption of the certificate', ['-certpbe', 'NONE']],
-      ['with triple DES and SHA-1', ['-certpbe', 'PBE-SHA1-3DES', '-keypbe', 'PBE-SHA1-3DES', '-macalg', 'sha1']],
-    ] as const) {
-      it(`writes a PKCS#12 file that Ichor can import (${algorithm} ${format})`, async () => {
-        const ca = await aCa('kubernetes', { now, algorithm });
-        const files = { 'ca.crt': ca.certificate.pem, 'ca.key': toPkcs8(ca.key).expose(), word: 'open sesame' };
-
-        const imported = await withFiles(files, async (path) => {
-          const out = ['-out', path('ca.p12'), '-passout', `file:${path('word')}`, ...flags];
-          await openssl('pkcs12', '-export', '-in', path('ca.crt'), '-inkey', path('ca.key'), ...out);
-          const { readFile } = await import('node:fs/promises');
-          const source = { bytes: await readFile(path('ca.p12')), passphrase: Secret.of('passphrase', 'open sesame') };
-          return importCa({ kind: 'pkcs12', ...source }, { now, where: 'ca.p12' });
-        });
-
-        expect(imported.certificate).toEqual(ca.certificate);
-        expect(imported.key.expose()).toBe(ca.key.expose());
-      });
-    }
-  }
 });

@@ -1,4 +1,4 @@
-import { type CaStage, caStageOf, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { type CaStage, type OperationStage, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import type { SimMachine } from '../../../internal/simulator/index.ts';
 import { minorOf, viewOf } from '../../../internal/simulator/machine.ts';
 import { type EtcdMaterial, materialOf } from '../../../internal/simulator/material.ts';
@@ -147,4 +147,10 @@ function noteOf({ operation }: Moment, { name, bootId }: SimMachine): Machine['n
   const isHere = note.bootID === bootId;
   if (note.call === 'reboot') return isHere ? NOTE.rebootHere : NOTE.rebootBefore;
   return isHere ? NOTE.applyHere : NOTE.applyBefore;
+}
+
+/** Narrows the stage of a CA rotation. Throws for a stage that only key rotations have. */
+function caStageOf(stage: OperationStage): CaStage {
+  if (stage === 'Rewriting') throw new Error(`a CA rotation has no stage ${stage}`);
+  return stage;
 }
