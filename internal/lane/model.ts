@@ -19,8 +19,6 @@ export type Outcome = 'passed' | 'failed' | 'not-done';
 export interface StepReport {
   readonly id: string;
   readonly title: string;
-  /** Fixed labels, such as `first list, 2`, that the report's format keeps. Nothing reads them. */
-  readonly stands: readonly string[];
   readonly outcome: Outcome;
   readonly why?: string;
   readonly startedAt: string;
@@ -110,7 +108,6 @@ export interface LaneMemory {
 export interface Step {
   readonly id: string;
   readonly title: string;
-  readonly stands: readonly string[];
   /** How the step disrupts the cluster, as shown in the confirmation prompt. Absent for a step that needs no prompt. */
   readonly disturbs?: string;
   /** The steps that must have run first, because this step uses their results. */

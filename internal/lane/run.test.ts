@@ -9,7 +9,6 @@ import { handOff } from './steps/hand-off.ts';
 const reads: Step = {
   id: 'reads',
   title: 'Read something',
-  stands: ['first list, 1'],
   async run(_context, checks) {
     checks.that('it is there', true, 'yes');
   },

@@ -94,12 +94,12 @@ function whyNot(step: Step, reports: readonly StepReport[]): string | undefined 
 }
 
 function notDone(step: Step, at: string, why: string): StepReport {
-  const { id, title, stands } = step;
-  return { id, title, stands, outcome: 'not-done', why, startedAt: at, tookMs: 0, checks: [], figures: {} };
+  const { id, title } = step;
+  return { id, title, outcome: 'not-done', why, startedAt: at, tookMs: 0, checks: [], figures: {} };
 }
 
 async function runStep(step: Step, context: LaneContext): Promise<StepReport> {
-  const { id, title, stands } = step;
+  const { id, title } = step;
   const { clock, interrupted } = context;
   const [startedAt, begun] = [iso(context), clock.monotonic()];
   const checks = createChecks(
@@ -123,7 +123,6 @@ async function runStep(step: Step, context: LaneContext): Promise<StepReport> {
   return {
     id,
     title,
-    stands,
     outcome,
     ...(why === undefined ? {} : { why }),
     startedAt,

@@ -5,7 +5,6 @@ import { checkWhole } from '../rotate.ts';
 export const after: Step = {
   id: 'after',
   title: 'Delete the test ConfigMap',
-  stands: ['first list, 1'],
   needs: ['before'],
   async run(context, checks) {
     const { memory, readings } = context;

@@ -15,7 +15,6 @@ const UNAVAILABLE_AT_MOST_MS = 60_000;
 export const aggregator: Step = {
   id: 'aggregator',
   title: 'Rotate only the aggregator CA',
-  stands: ['first list, 4', 'second list, 3'],
   disturbs: 'restarts every kube-apiserver three times, one at a time',
   async run(context, checks) {
     const { readings } = context;

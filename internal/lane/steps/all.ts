@@ -23,7 +23,6 @@ const NONE_IN_PROGRESS = 9;
 export const all: Step = {
   id: 'all',
   title: 'Rotate all secrets as after a leak, try to abort past the point of no return, and try the old secrets',
-  stands: ['first list, 5', 'second list, 2', 'second list, 3'],
   disturbs:
     'reboots every control plane two or three times, one at a time, restarts every kubelet and workload, and replaces all credentials',
   needs: ['before'],

@@ -10,7 +10,6 @@ import { collectSnapshot, sealSnapshot } from '../snapshot.ts';
 export const before: Step = {
   id: 'before',
   title: 'Take an etcd snapshot, record the members, and write a ConfigMap',
-  stands: ['first list, 1'],
   async run(context, checks) {
     const { readings, memory, clock } = context;
     await checkWhole(context, checks);

@@ -15,7 +15,6 @@ import { checkSecondCa, checkTrustFiles } from './trust-files.ts';
 export const etcd: Step = {
   id: 'etcd',
   title: 'Rotate only the etcd CA',
-  stands: ['first list, 2', 'first list, 7', 'second list, 1'],
   disturbs: 'reboots every control plane two or three times, one at a time, each after a drain',
   needs: ['before'],
   async run(context, checks) {
@@ -35,7 +34,6 @@ export const etcd: Step = {
 export const etcdAfter: Step = {
   id: 'etcd-after',
   title: 'Check that earlier data is readable with the new etcd CA',
-  stands: ['first list, 3'],
   needs: ['etcd'],
   async run(context, checks) {
     const { readings, memory } = context;

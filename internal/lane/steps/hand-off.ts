@@ -8,7 +8,6 @@ const CAS = ['talos', 'kubernetes'] as const;
 export const handOff: Step = {
   id: 'hand-off',
   title: 'Rotate the Talos and the Kubernetes CA through a single endpoint',
-  stands: ['second list, 4'],
   disturbs:
     'restarts every kube-apiserver and kubelet, one node at a time, restarts the workloads that use the Kubernetes API, and replaces talosconfig and kubeconfig',
   async run(context, checks) {

@@ -23,7 +23,6 @@ const ROTATE = ['cluster', 'rotate', '--only', 'etcd,talos', '--restart-policy',
 export const interrupted: Step = {
   id: 'interrupted',
   title: 'Kill ichor twice during the first reboot for a new etcd and Talos CA, then abort the rotation',
-  stands: ['second list, 2'],
   disturbs: 'drains and reboots at least one control plane, and kills ichor with SIGKILL meanwhile',
   needs: ['before'],
   async run(context, checks) {

@@ -10,7 +10,6 @@ const OFF_WITHIN_MS = 5 * 60_000;
 export const machineOff: Step = {
   id: 'machine-off',
   title: 'Power off one control plane and check that a rotation refuses to start',
-  stands: ['first list, 6'],
   disturbs: 'needs one control plane to be powered off and on again',
   async run(context, checks) {
     const planes = planesOf(context);
