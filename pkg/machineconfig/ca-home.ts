@@ -1,5 +1,6 @@
 import type { ParsedNode, Scalar, YAMLMap, YAMLSeq } from 'yaml';
 import type { Certificate, Fingerprint, PrivateKeyPem } from '../pki/index.ts';
+import { distinctCertificates } from '../pki/index.ts';
 import type { Access } from './access.ts';
 import { MachineConfigError } from './error.ts';
 import { certificatesIn, keyFingerprintIn, type ScalarField } from './material.ts';
@@ -102,9 +103,7 @@ function readIssuing(access: Access, { shape, map, path, issuingKey }: CaLocatio
   const field: ScalarField = { scalar, path: certificatePath };
   const pem = shape.read(access, field);
   // A certificate that is repeated still is the one that signs.
-  const certificates = [
-    ...new Map(certificatesIn(access, field, pem).map((each) => [each.fingerprint, each])).values(),
-  ];
+  const certificates = distinctCertificates(certificatesIn(access, field, pem));
   return {
     certificates,
     hasKey: keyField !== undefined,

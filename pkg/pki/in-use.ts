@@ -1,13 +1,7 @@
-import {
-  type BundleScan,
-  type Certificate,
-  type Fingerprint,
-  parseCertificates,
-  scanCertificates,
-  sha256,
-} from './certificate.ts';
+import { type BundleScan, type Certificate, parseCertificates, scanCertificates } from './certificate.ts';
 import { PkiError } from './errors.ts';
 import { withDerivedPoint } from './go-key.ts';
+import { createKeyCache } from './key-cache.ts';
 import { KEY_TYPES, type KeyForm } from './key-types.ts';
 import { scanPem, writePemBlock } from './pem.ts';
 import { formOf, keyFingerprint, keyFits, keyObjectOf, parsePrivateKey, writePrivateKey } from './private-key.ts';
@@ -64,6 +58,11 @@ export function scanCertificatesInUse(text: string): BundleScan {
 export function certificatesInUse(text: string, where?: string): Certificate[] {
   const { certificates } = scanCertificatesInUse(text);
   if (certificates.length === 0) return parseCertificates(text, where);
+  return distinctCertificates(certificates);
+}
+
+/** The certificates without repeats, in the order of their first appearance. */
+export function distinctCertificates(certificates: readonly Certificate[]): Certificate[] {
   return [...new Map(certificates.map((each) => [each.fingerprint, each])).values()];
 }
 
@@ -96,19 +95,14 @@ export function firstKey(pem: string | Secret, where?: string): PrivateKeyPem {
 
 /** The same key, unless it stores another form of its public key than the one that Go computes. */
 export function asGoSeesIt(key: PrivateKeyPem): PrivateKeyPem {
-  const digest = sha256(Buffer.from(key.expose()));
-  if (ordinaryKeys.has(digest)) return key;
-  const object = keyObjectOf(key);
-  const derived = object.asymmetricKeyType === 'ec' ? writePrivateKey(withDerivedPoint(object)) : key;
-  if (keyFingerprint(derived) !== keyFingerprint(key)) return derived;
-  if (ordinaryKeys.size >= MAX_ORDINARY_KEYS) ordinaryKeys.clear();
-  ordinaryKeys.add(digest);
-  return key;
+  const derived = (): PrivateKeyPem => {
+    const object = keyObjectOf(key);
+    return object.asymmetricKeyType === 'ec' ? writePrivateKey(withDerivedPoint(object)) : key;
+  };
+  return isOrdinary(key.expose(), () => keyFingerprint(derived()) === keyFingerprint(key)) ? key : derived();
 }
 
-/** The digests of keys that needed no change. The check is slow, and a rotation rereads its talosconfig often. */
-const ordinaryKeys = new Set<Fingerprint>();
-const MAX_ORDINARY_KEYS = 1_000;
+const isOrdinary = createKeyCache<boolean>();
 
 /**
  * Reads the key of a client as Go's `tls.X509KeyPair` does: from the first block whose label ends in `PRIVATE KEY`, in

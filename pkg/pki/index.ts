@@ -25,7 +25,14 @@ export {
 export { PkiError, type PkiErrorDetails, type PkiErrorKind } from './errors.ts';
 export { certificateFault } from './go-certificate.ts';
 export { keyFault } from './go-key.ts';
-export { certificatesInUse, checkChainOrder, clientKeyInUse, keyInUse, scanCertificatesInUse } from './in-use.ts';
+export {
+  certificatesInUse,
+  checkChainOrder,
+  clientKeyInUse,
+  distinctCertificates,
+  keyInUse,
+  scanCertificatesInUse,
+} from './in-use.ts';
 export {
   bootstrapTokenId,
   type ClusterIdentity,
@@ -42,7 +49,16 @@ export {
   type TokenProbe,
 } from './join-secrets.ts';
 export { isJwsOf, type Jws, signJws } from './jws.ts';
-export { isKeyAlgorithm, KEY_ALGORITHMS, KEY_TYPES, type KeyType, keyTypeOf, signerTypeOf } from './key-types.ts';
+export { createKeyCache } from './key-cache.ts';
+export {
+  isKeyAlgorithm,
+  KEY_ALGORITHMS,
+  KEY_TYPES,
+  type KeyType,
+  keyFamily,
+  keyTypeOf,
+  signerTypeOf,
+} from './key-types.ts';
 export {
   etcdClientProfile,
   frontProxyClientProfile,
@@ -56,7 +72,6 @@ export {
   actsAsCa,
   hasNameConstraints,
   isIntermediate,
-  keyFamily,
   type LintCaOptions,
   type LintProblem,
   type LintRule,

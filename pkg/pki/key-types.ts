@@ -103,6 +103,15 @@ export function signerTypeOf(algorithm: CertificateAlgorithm): Pick<KeyType, 'x5
   return /^other:rsa-\d/.test(algorithm) ? KEY_TYPES['rsa-4096'] : keyTypeOf(algorithm);
 }
 
+/**
+ * The family of a certificate's key. Keys of one family make the same signatures, so each parameter set of ML-DSA is
+ * its own, and so is an unsupported algorithm other than RSA.
+ */
+export function keyFamily({ algorithm }: { readonly algorithm: CertificateAlgorithm }): string {
+  const family = algorithm.startsWith('other:rsa') ? 'RSA' : keyTypeOf(algorithm)?.family;
+  return family === undefined || family === 'ML-DSA' ? algorithm : family;
+}
+
 /** The algorithm of a public or private key, as Ichor names it. */
 export function algorithmOf(key: KeyObject): CertificateAlgorithm {
   const type = key.asymmetricKeyType ?? 'unknown';

@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { KEY_ALGORITHMS, KEY_TYPES, type KeyAlgorithm, keyTypeOf } from './key-types.ts';
-import { isMlDsa } from './ml-dsa.ts';
 import { keyFits } from './private-key.ts';
 import { EXTENDED_KEY_USAGES, EXTENSIONS, NAME_CONSTRAINTS, readX509, type X509Fields } from './x509-fields.ts';
 
@@ -177,14 +176,6 @@ export function mayIssue(certificate: Certificate): boolean {
 /** Whether a CA limits the names that it may issue certificates for. */
 export function hasNameConstraints(certificate: Certificate): boolean {
   return fieldsOf(certificate).extensions.some(({ oid }) => oid === NAME_CONSTRAINTS);
-}
-
-/**
- * The type of a certificate's key without its size or curve, such as `ed25519`, `ecdsa` or `rsa`. Keys of one family
- * make the same signatures, so each parameter set of ML-DSA is a family.
- */
-export function keyFamily({ algorithm }: Certificate): string {
-  return isMlDsa(algorithm) ? algorithm : algorithm.replace(/^other:/, '').replace(/-.*/, '');
 }
 
 /**

@@ -3,6 +3,7 @@ import { promisify } from 'node:util';
 import { type Certificate, type Fingerprint, sha256 } from './certificate.ts';
 import { childrenOf, readDer } from './der.ts';
 import { PkiError } from './errors.ts';
+import { createKeyCache } from './key-cache.ts';
 import {
   algorithmOf,
   type CertificateAlgorithm,
@@ -43,20 +44,12 @@ export function parsePrivateKey(pem: string | Secret, where?: string): PrivateKe
     throw new PkiError('invalid-key', `expected exactly one private key, found ${found}`, { where });
   }
   const key = Secret.of('private-key', block.text);
-  const digest = sha256(Buffer.from(block.text));
-  const fingerprint = validKeys.get(digest) ?? publicFingerprint(decodeBlock(block.label, block.bytes, where));
-  if (validKeys.size >= MAX_VALID_KEYS) validKeys.clear();
-  validKeys.set(digest, fingerprint);
+  const fingerprint = validKeys(block.text, () => publicFingerprint(decodeBlock(block.label, block.bytes, where)));
   fingerprints.set(key, fingerprint);
   return key;
 }
 
-/**
- * The fingerprints of the keys that were read, by the digest of their text, so it holds no key. OpenSSL decodes slowly,
- * and every control plane's config repeats the bundle's keys.
- */
-const validKeys = new Map<Fingerprint, Fingerprint>();
-const MAX_VALID_KEYS = 1_000;
+const validKeys = createKeyCache<Fingerprint>();
 
 /** Converts a key to a Node `KeyObject`, for signing and TLS. Keep it no longer than an exposed secret. */
 export function keyObjectOf(key: PrivateKeyPem): KeyObject {

@@ -1,5 +1,6 @@
 import { createPublicKey, type JsonWebKeyInput, type KeyObject, sign, verify } from 'node:crypto';
 import { type Fingerprint, sha256 } from './certificate.ts';
+import { algorithmOf, keyTypeOf } from './key-types.ts';
 import { keyObjectOf } from './private-key.ts';
 import { Secret } from './secret.ts';
 import type { ServiceAccountKey } from './service-account-key.ts';
@@ -7,14 +8,10 @@ import type { ServiceAccountKey } from './service-account-key.ts';
 /** A service-account token: a signed JWT. */
 export type Token = Secret<'bearer-token'>;
 
-const CURVE_ALGORITHMS: Readonly<Record<string, string>> = {
-  prime256v1: 'ES256',
-  secp384r1: 'ES384',
-  secp521r1: 'ES512',
-};
-
 function schemeOf(key: KeyObject) {
-  const alg = CURVE_ALGORITHMS[key.asymmetricKeyDetails?.namedCurve ?? ''] ?? 'RS256';
+  const type = keyTypeOf(algorithmOf(key));
+  // kube-apiserver signs with ECDSA or RSA, and uses RS256 for an RSA key of any size.
+  const alg = type?.family === 'ECDSA' ? type.jws.alg : 'RS256';
   return { alg, digest: `sha${alg.slice(2)}`, key: { key, dsaEncoding: 'ieee-p1363' as const } };
 }
 

@@ -7,6 +7,7 @@ import type {
 import {
   type Certificate,
   certificatesInUse,
+  createKeyCache,
   type Fingerprint,
   keyFingerprint,
   keyInUse,
@@ -55,24 +56,15 @@ export function readKeyFingerprint(key: PEMEncodedKey | undefined, where: string
  * @throws PkiError that names the field, never its content
  */
 export function publicKeyFingerprint(pem: Uint8Array, where: string, certificate?: Certificate): Fingerprint {
-  const digest = `${sha256(pem)} ${certificate?.publicKeyFingerprint}`;
-  const known = keys.get(digest);
-  if (known !== undefined) return known;
-  const fingerprint = decodedFingerprint(pem, where, certificate);
-  const [oldest] = keys.keys();
-  if (keys.size >= MOST_KEYS && oldest !== undefined) keys.delete(oldest);
-  keys.set(digest, fingerprint);
-  return fingerprint;
+  const text = Buffer.from(pem).toString('utf8');
+  return fingerprints(`${text} ${certificate?.publicKeyFingerprint}`, () =>
+    decodedFingerprint(text, where, certificate),
+  );
 }
 
-/** Cached fingerprints, by the digest of the key's PEM. A node returns the same keys at every observation. */
-const keys = new Map<string, Fingerprint>();
+const fingerprints = createKeyCache<Fingerprint>();
 
-/** The size limit of the fingerprint cache, enough for a few hundred clusters. The oldest entry is evicted first. */
-const MOST_KEYS = 10_000;
-
-function decodedFingerprint(pem: Uint8Array, where: string, certificate: Certificate | undefined): Fingerprint {
-  const text = Buffer.from(pem).toString('utf8');
+function decodedFingerprint(text: string, where: string, certificate: Certificate | undefined): Fingerprint {
   if (text.includes('PRIVATE KEY')) return keyFingerprint(keyInUse(text, where, certificate));
   const [key] = parsePublicKeys(text, where);
   if (key === undefined) throw new Error(`${where} holds no key`);

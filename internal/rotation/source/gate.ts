@@ -60,7 +60,7 @@ function versionProblems({ machines }: Observation, { cas, pkcs8 }: SourceReadin
     const keys = pkcs8.map((key) => ({ ...key, problem: `is labelled PRIVATE KEY (PKCS #8), which ${needs}` }));
     return [
       ...(role === 'controlplane' ? keys : []),
-      ...(talos && keyFamily(talos.new) !== 'ed25519'
+      ...(talos && keyFamily(talos.new) !== 'Ed25519'
         ? [{ target: talos.target, field: talos.field, problem: `has an ${talos.new.algorithm} key, which ${needs}` }]
         : []),
     ];
