@@ -11,7 +11,7 @@ const THOROUGH = [
   'internal/lab/talos/reboot.test.ts',
   'internal/operations/admission/admit.test.ts',
   'internal/rotation/ca/properties.test.ts',
-  'internal/store/directory/{crash,embedded-store}.test.ts',
+  'internal/store/directory/{crash,directory-store}.test.ts',
   'pkg/bundle/envelope.test.ts',
   'pkg/kube/transport/{client,kubeconfig}.test.ts',
   'pkg/machineconfig/{bulk-input,laws}.test.ts',

@@ -1,6 +1,6 @@
 // The public exports of this package.
 export type { ClusterAccess } from './access.ts';
-export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/embedded-store.ts';
+export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/directory-store.ts';
 export { keepOutOfGit } from './directory/git-guard.ts';
 export type { HeldLock, LockOwner } from './directory/lock.ts';
 export { isOperationName } from './directory/operation-files.ts';

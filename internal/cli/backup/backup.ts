@@ -26,7 +26,7 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import { countOption } from '../count-option.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { checkName } from '../import/export-bundle.ts';
+import { checkName } from '../export/export-bundle.ts';
 import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { withNewestKeys } from '../outdated-bundle.ts';
 import { refuseOwnFile } from '../own-files.ts';

@@ -38,7 +38,7 @@ The file gets mode 0600. Keys are never printed to a terminal.`,
     OUTPUT_OPTION,
   ],
   async run(invocation) {
-    const { runExport } = await import('../import/export-bundle.ts');
+    const { runExport } = await import('../export/export-bundle.ts');
     return runExport(invocation);
   },
 };

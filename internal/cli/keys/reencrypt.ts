@@ -2,7 +2,7 @@ import { createClusterView } from '../../operations/cluster-view.ts';
 import { reencryptObjects } from '../../operations/keys/reencrypt.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { checkName } from '../import/export-bundle.ts';
+import { checkName } from '../export/export-bundle.ts';
 import { openTarget } from '../open-target.ts';
 import { announceActivity } from '../progress/activity.ts';
 

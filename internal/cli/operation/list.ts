@@ -3,7 +3,7 @@ import { someNames } from '../../rotation/names.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { checkName } from '../import/export-bundle.ts';
+import { checkName } from '../export/export-bundle.ts';
 import { locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { storeContract } from '../../../test/support/store-contract.ts';
-import { openEmbeddedStore } from './embedded-store.ts';
+import { openEmbeddedStore } from './directory-store.ts';
 
 storeContract(async (bundle) => {
   const directory = await mkdtemp(join(tmpdir(), 'ichor-contract-'));

@@ -20,7 +20,7 @@ import {
 } from '../../../test/builders/memory-files.ts';
 import type { StoreError } from '../error.ts';
 import { copyPath } from '../files/unexported-files.ts';
-import { type EmbeddedStore, openEmbeddedStore } from './embedded-store.ts';
+import { type EmbeddedStore, openEmbeddedStore } from './directory-store.ts';
 import type { Processes } from './process-identity.ts';
 
 const DIRECTORY = '/cluster';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type OperationStatus, pendingStatus, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { bundleFixture } from '../../../test/builders/bundle.ts';
-import { type EmbeddedStore, openEmbeddedStore } from './embedded-store.ts';
+import { type EmbeddedStore, openEmbeddedStore } from './directory-store.ts';
 
 const spec = { type: 'CARotation', paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' } as const;
 let top: string;

@@ -13,7 +13,7 @@ import {
 } from '../../../test/builders/memory-files.ts';
 import { aSopsUser, type SopsUser } from '../../../test/support/sops.ts';
 import { ensureDirectory, replaceFile } from '../files/atomic-file.ts';
-import { openEmbeddedStore } from './embedded-store.ts';
+import { openEmbeddedStore } from './directory-store.ts';
 
 const [old, fresh] = [await aSopsUser(), await aSopsUser()];
 const plain = bundleFixture('secrets-v1.14.txt');

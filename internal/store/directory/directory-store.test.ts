@@ -25,7 +25,7 @@ import {
 import { Secret } from '../../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../../../test/builders/bundle.ts';
 import { StaleOperationError } from '../error.ts';
-import { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './embedded-store.ts';
+import { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory-store.ts';
 import { createProcesses } from './process-identity.ts';
 
 const spec = { type: 'CARotation', paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' } as const;
