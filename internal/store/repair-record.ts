@@ -20,8 +20,8 @@ const Stored = z.object({
   rebootIfDown: Strings.default([]),
   staleTokenIds: Strings.default([]),
   restore: z.object({ etcdStartedAt: z.number(), kubelets: Strings }).optional(),
-  /** Earlier releases kept a repair's progress in these two fields, and require `sent`. */
-  sent: z.record(z.string(), z.object({ apiServers: Strings, mayNeedReboot: z.boolean() })),
+  /** Earlier releases kept a repair's progress in these two fields. */
+  sent: z.record(z.string(), z.object({ apiServers: Strings, mayNeedReboot: z.boolean() })).optional(),
   reboot: z.object({ node: z.string(), bootId: z.string(), sentAt: z.number().optional() }).optional(),
 });
 
@@ -32,11 +32,11 @@ export async function readRepairRecord(store: Pick<DocumentStore, 'readDocument'
   const parsed = Stored.safeParse(readingFile(REPAIR_DOCUMENT, () => parseYaml(text)));
   if (!parsed.success)
     throw new StoreError('malformed', REPAIR_DOCUMENT, `is damaged: ${z.prettifyError(parsed.error)}`);
-  const { sent, reboot, ...record } = parsed.data;
+  const { sent = {}, reboot, ...record } = parsed.data;
   return Object.keys(sent).length === 0 && reboot === undefined ? record : { ...record, legacy: { sent, reboot } };
 }
 
 /** Stores the repair record durably. */
 export function writeRepairRecord(store: DocumentStore, { legacy, ...record }: RepairRecord): Promise<void> {
-  return updateTyped<object>(store, REPAIR_DOCUMENT, Stored, () => ({ ...record, sent: {}, ...legacy }));
+  return updateTyped<object>(store, REPAIR_DOCUMENT, Stored, () => ({ ...record, ...legacy }));
 }

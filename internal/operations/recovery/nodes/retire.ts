@@ -1,4 +1,4 @@
-import { type RetireRequest, type TalosOperation, tracksOf } from '../../../../api/v1alpha1/index.ts';
+import type { RetireRequest, TalosOperation } from '../../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes } from '../../../rotation/context.ts';
 import { remainsOf, whyNotRetirable } from '../../../rotation/membership/retire.ts';
 import { isFulfilled, retireRequests } from '../../../rotation/membership/retirements.ts';
@@ -70,13 +70,11 @@ export async function setRetired(
   const { spec } = operation;
   const earlier = retireRequests(operation).find(({ name }) => name === node);
   const others = (spec.retiredNodes ?? []).filter(({ name }) => name !== node);
-  const names = (spec.keyRotation?.retiredNodes ?? []).filter((name) => name !== node);
+  // The other field may name the node too, and would keep a withdrawn request in force.
+  const names = spec.keyRotation?.retiredNodes?.filter((name) => name !== node);
   const changed = await changeSpec(cluster.store, operationName, {
     retiredNodes: request ? [...others, request] : others,
-    // Also set `keyRotation.retiredNodes`, because a controller of an earlier version reads only that field.
-    ...(tracksOf(spec).includes('keys') && {
-      keyRotation: { ...spec.keyRotation, retiredNodes: request ? [...names, node] : names },
-    }),
+    ...(names && { keyRotation: { ...spec.keyRotation, retiredNodes: names } }),
   });
   if (request === undefined && earlier === undefined) return changed;
   const message = `retirement ${request ? 'requested' : 'withdrawn'}${request?.replace ? ', with a replacement' : ''}`;
