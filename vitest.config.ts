@@ -15,7 +15,7 @@ const THOROUGH = [
   'pkg/bundle/envelope.test.ts',
   'pkg/kube/transport/{client,kubeconfig}.test.ts',
   'pkg/machineconfig/{bulk-input,laws}.test.ts',
-  'pkg/pki/{bulk-input,import,in-use,service-account-key,rsa-second-reader}.test.ts',
+  'pkg/pki/{bulk-input,in-use,service-account-key,rsa-second-reader}.test.ts',
   'pkg/talos/{client,limits,trust,resources}.test.ts',
   'test/architecture/generated.test.ts',
   'test/support/artefact.test.ts',
