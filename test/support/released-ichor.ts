@@ -6,7 +6,7 @@ import { buildSettings } from './user-settings.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
-/** The commits of the releases, which every later version stays compatible with. */
+/** The commits of the releases, whose stored data every later version opens. */
 export const RELEASES = [
   'fa625ab',
   '049db94',
@@ -22,6 +22,7 @@ export const RELEASES = [
   '0415cc5f',
   '9b27621d',
   'e077bdcd',
+  'a96cfd8b',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

@@ -15,7 +15,7 @@ export function finishedDirectory(released: () => string): void {
     const firstMetrics = metrics();
     expect(first.code, first.stderr).toBe(0);
 
-    for (const [line, code] of Object.entries({
+    const commands = Object.entries({
       'cluster status': 0,
       'cluster rotate-ca --all --dry-run': 0,
       'operation list': 0,
@@ -26,8 +26,12 @@ export function finishedDirectory(released: () => string): void {
       'operation pause': 4,
       'cluster status --dir missing': 6,
       'operation get missing': 9,
-    })) {
-      const before = await lab.ask(released(), line);
+    });
+    // The release goes first, because it need not read what the current program stores.
+    const answers = new Map();
+    for (const [line] of commands) answers.set(line, await lab.ask(released(), line));
+    for (const [line, code] of commands) {
+      const before = answers.get(line);
       const now = await lab.ask(CURRENT, line);
       expect([before.code, now.code], `${line}: ${now.stderr}`).toEqual([code, code]);
       expect(missingFrom(fieldsOf(now.json), fieldsOf(before.json)), line).toEqual([]);

@@ -56,13 +56,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   '0415cc5f': ['all'],
   '9b27621d': ['all'],
   e077bdcd: ['all'],
+  a96cfd8b: ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', 'e077bdcd all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', 'a96cfd8b all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

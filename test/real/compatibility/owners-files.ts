@@ -34,7 +34,7 @@ export function ownersFiles(released: () => string): void {
     const ignored = await git('ls-files', '--others', '--ignored', '--exclude-standard');
     for (const name of [/^secrets\.yaml$/m, /^talosconfig$/m, /^worker\.yaml$/m, /^documents\/unexported\./m])
       expect(ignored).toMatch(name);
-    for (const program of [released(), CURRENT]) await ichor(program, 'cluster bundle-export');
+    await ichor(CURRENT, 'cluster bundle-export');
     expect(await git('ls-files', '--others', '--modified', '--exclude-standard')).not.toMatch(/-export-|gitignore/);
   }, 900_000);
 }

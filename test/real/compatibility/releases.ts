@@ -7,7 +7,6 @@ import { ownersFiles } from './owners-files.ts';
 import { releaseForSuite } from './released-lab.ts';
 import { sameAnswers } from './same-answers.ts';
 import { sameInterface } from './same-interface.ts';
-import { sharedDirectory } from './shared-directory.ts';
 import { spareCopy } from './spare-copy.ts';
 import { stalledDrain } from './stalled-drain.ts';
 import { storedBackups } from './stored-backups.ts';
@@ -44,7 +43,6 @@ function comparisons(commit: Release, { tree, released }: ReturnType<typeof rele
   if (commit === 'eb35aefc') storedLeak(released);
   if (isSince('1b907d97')) storedOutcomes(released);
   if (isSince('ecaa2f9f')) interruptedDrain(released);
-  if (commit === '9e5bbeb2') sharedDirectory(released);
   if (isSince('e8d73b15')) spareCopy(released);
   if (isSince('0415cc5f')) ownersFiles(released);
   if (isSince('9b27621d')) storedProxy(released);

@@ -54,6 +54,7 @@ const COMMANDS_SINCE = {
   '0415cc5f': [],
   '9b27621d': ['operation list lab'],
   e077bdcd: [],
+  a96cfd8b: [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

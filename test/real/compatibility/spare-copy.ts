@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { aLab, CURRENT } from './released-lab.ts';
 
-/** Takes turns with a release that keeps a spare copy of unexported keys. */
+/** Tests the spare copy of unexported keys that a release has kept. */
 export function spareCopy(released: () => string): void {
-  it.concurrent('restores the keys from the spare copy of an older release, which can do the same in turn', async () => {
+  it.concurrent('restores the keys from the spare copy of an older release', async () => {
     await using lab = await aLab();
     const path = join(lab.directory, 'secrets.yaml');
     async function ok(program: string, line: string) {
@@ -14,27 +14,19 @@ export function spareCopy(released: () => string): void {
       return json;
     }
 
-    for (const [rotating, restoring] of [
-      [released(), CURRENT],
-      [CURRENT, released()],
-    ]) {
-      const old = readFileSync(path, 'utf8');
-      await ok(rotating, 'cluster rotate --only talos-token --yes --settle 1s');
-      const rotated = readFileSync(path, 'utf8');
-      expect(rotated).not.toBe(old);
-      writeFileSync(path, old);
+    const old = readFileSync(path, 'utf8');
+    await ok(released(), 'cluster rotate --only talos-token --yes --settle 1s');
+    const rotated = readFileSync(path, 'utf8');
+    expect(rotated).not.toBe(old);
+    writeFileSync(path, old);
 
-      expect((await ok(restoring, 'cluster credentials')).restoredFrom).toMatch(/unexported\.\w+\.yaml$/);
+    expect((await ok(CURRENT, 'cluster credentials')).restoredFrom).toMatch(/unexported\.\w+\.yaml$/);
 
-      expect(readFileSync(path, 'utf8')).toBe(rotated);
-    }
-
+    expect(readFileSync(path, 'utf8')).toBe(rotated);
     expect(await ok(CURRENT, 'cluster status --check')).toHaveProperty('unexported');
     const exported = await ok(CURRENT, 'cluster bundle-export');
-    for (const program of [CURRENT, released()]) {
-      const status = await ok(program, 'cluster status --check');
-      expect(status).not.toHaveProperty('unexported');
-      expect(status.lastExport).toBe(exported.path);
-    }
+    const status = await ok(CURRENT, 'cluster status --check');
+    expect(status).not.toHaveProperty('unexported');
+    expect(status.lastExport).toBe(exported.path);
   }, 900_000);
 }

@@ -6,6 +6,7 @@ import { differingTargets } from '../../../pkg/bundle/index.ts';
 import { aNewBundle, bundleText } from '../../builders/own-bundle.ts';
 import { bundleIn } from '../../e2e/end-state.ts';
 import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
+import { output } from '../../support/run.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
 /** Tests that the current `ichor` resumes from the state files that releases since 6e3ba07f write to the store. */
@@ -19,7 +20,9 @@ export function storedDocuments(released: () => string): void {
       `cluster rotate --only ${only} --compromised --to ${source} --yes --follow --settle 1s`;
     const first = await lab.ask(released(), rotate('talos'));
     expect(first.code, first.stderr).toBe(0);
-    const { findings } = (await lab.ask(CURRENT, 'cluster status')).json;
+    // The status reads a copy, because the release continues here and need not read what the current program stores.
+    await output('cp', ['-a', directory, join(directory, '../copy')]);
+    const { findings } = (await lab.ask(CURRENT, 'cluster status --dir ../copy')).json;
     expect(findings.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['Exposed', 'Unfinished']));
     const old = startIchor([...rotate('talos-token').split(' '), '--dir', directory], {
       home: directory,

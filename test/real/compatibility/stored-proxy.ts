@@ -21,7 +21,7 @@ export function storedProxy(released: () => string): void {
     expect(proxy.targets).toContainEqual(expect.stringMatching(/:50001$/));
 
     const closed = 'socks5://127.0.0.1:1';
-    await ask(released(), `cluster register prod --talosconfig talosconfig --yes --proxy-url ${closed}`);
+    await ask(CURRENT, `cluster register prod --talosconfig talosconfig --yes --proxy-url ${closed}`);
     await expect
       .poll(async () => (await ask(CURRENT, 'cluster status prod')).json.talosCluster.conditions, { interval: 3_000 })
       .toContainEqual(
