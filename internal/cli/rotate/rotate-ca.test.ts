@@ -355,17 +355,17 @@ describe('ichor cluster rotate-ca', () => {
   });
 
   it.each([
-    [1, /^Dry run: .* Nothing was changed\.$/m],
-    [100, /^The rotation cannot start: /m],
-  ])('retries a failed preflight check before refusing to start (%i failed requests)', async (times, expected) => {
+    [1, 0, /^Dry run: .* Nothing was changed\.$/m],
+    [100, 7, /^error: /m],
+  ])('retries before it reports an unreachable API server (%i failed requests)', async (times, code, expected) => {
     using folder = aClusterFolder();
     const { run, machine } = await aCluster(folder);
     machine.failKubernetes(times);
 
     const looked = await run([...ROTATE, '--dry-run']);
 
-    assert.match(looked.stdout, expected);
-    assert.equal(looked.stdout.includes('The rotation cannot start'), times > 1, looked.stdout);
+    assert.match(looked.stdout + looked.stderr, expected);
+    assert.equal(looked.code, code, looked.stderr);
   });
 
   it('lists unreachable node ports in the plan, and still completes with `--unreachable-endpoints report`', async () => {

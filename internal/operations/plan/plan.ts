@@ -291,8 +291,8 @@ function sparedNodes({ ca, reboots }: Plan): string[] {
 }
 
 async function observeForPlan(facts: Facts, request: RotationRequest): Promise<Observation> {
-  // Fail with the cause if no control plane responds. For compatibility, rotate-ca reports a refusal instead.
-  if (request.command !== 'rotate-ca') await facts.view.controlPlanes();
+  // Fail with the cause if no control plane responds.
+  await facts.view.controlPlanes();
   const operation = draftOperation(specOf(request), facts.clock.now());
   const observation = await observeStart(facts, { operation, source: request.source });
   return request.command === 'rotate-ca' ? withRecordedTargets(facts, observation, request) : observation;
