@@ -218,14 +218,14 @@ describe('an operation that is waiting for the user', () => {
   }
 
   it.each([
-    ['AwaitingCredentials', {}],
-    ['PausedByUser', { paused: true }],
-  ])('reuses its node readings for 90 seconds (status reason %s)', async (reason, options) => {
+    [30_000, 'AwaitingCredentials', {}],
+    [90_000, 'PausedByUser', { paused: true }],
+  ])('reuses its node readings for %i ms (status reason %s)', async (ms, reason, options) => {
     const now = waitingFor(reason, options);
     const machines = watchedFor(decide(now));
 
-    expect((await lookAgain(now, { machines, before: now, passed: 89_999 })).still?.decision.reason).toBe(reason);
-    expect((await lookAgain(now, { machines, before: now, passed: 90_000 })).still).toBeUndefined();
+    expect((await lookAgain(now, { machines, before: now, passed: ms - 1 })).still?.decision.reason).toBe(reason);
+    expect((await lookAgain(now, { machines, before: now, passed: ms })).still).toBeUndefined();
   });
 
   it('rereads every node as soon as the user acknowledges the hand-off or resumes the operation', async () => {
@@ -235,7 +235,7 @@ describe('an operation that is waiting for the user', () => {
     const resumed = waitingFor('PausedByUser');
 
     for (const now of [acknowledged, resumed])
-      expect((await lookAgain(now, { machines: [], before, passed: 30_000 })).still).toBeUndefined();
+      expect((await lookAgain(now, { machines: [], before, passed: 10_000 })).still).toBeUndefined();
   });
 });
 

@@ -10,7 +10,8 @@ import type { Observed, ObserveInput } from './observe/observe.ts';
 
 /**
  * How often all nodes are read during a wait. A restart, a timer or an object in Kubernetes does not depend on the
- * other nodes, and a wait for the user can last days. The operation is still read at every reconcile.
+ * other nodes, and a wait for the user can last days. The hand-off is read sooner, to name a node that goes down. The
+ * operation is still read at every reconcile.
  */
 const FULL_READING_MS = { usual: SETTLE_RECHECK_MS, independent: 30_000, usersTurn: 90_000 };
 
@@ -56,9 +57,10 @@ export async function stillWaiting(
   const { settings, operation } = input;
   if (operation.metadata.uid !== waiting.observed.observation.operation.metadata.uid) return undefined;
   const isUsersTurn = waiting.machines.length === 0 && USERS_TURN.has(operation.status.reason);
+  const idleKind = operation.status.reason === 'AwaitingCredentials' ? 'independent' : 'usersTurn';
   const isFullReadingDue = ({ observation }: Observed): boolean =>
     ageOf(waiting.fullReading, input) >=
-    FULL_READING_MS[isUsersTurn ? 'usersTurn' : kindOf(waiting, observation, settings)];
+    FULL_READING_MS[isUsersTurn ? idleKind : kindOf(waiting, observation, settings)];
   if (!waiting.isChanged && isFullReadingDue(waiting.observed)) return undefined;
 
   let observed = await withAwaitedNodes(waiting, input);

@@ -1,10 +1,19 @@
-import { TARGETS, type Target } from '../../api/v1alpha1/index.ts';
+import {
+  OPERATION_STAGES,
+  TARGETS,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../api/v1alpha1/index.ts';
+import type { SecretChange } from '../rotation/history/changes.ts';
 import { recordedValue } from '../rotation/history/revival.ts';
+import { stepsAfterAbort } from '../rotation/owner-steps/aborted-hand-off.ts';
 import { afterBundleChange } from '../rotation/owner-steps/afterwards.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
+import { isLeakResponse, isRefused, isUnderWay } from '../rotation/queue.ts';
 import { readValues } from '../store/changes.ts';
 import { readHistory } from '../store/cluster-history.ts';
-import type { ClusterStore } from '../store/index.ts';
+import type { AuditEntry, ClusterStore } from '../store/index.ts';
 import { readLeaks } from '../store/leaked-secrets.ts';
 import { unexportedName } from '../store/owner-steps.ts';
 import { isUserAction } from './audit.ts';
@@ -16,6 +25,7 @@ export interface FinishedAbort {
   readonly discarded: Target[];
   readonly replaced: Target[];
   readonly leaked: Target[];
+  readonly replacedBy: string;
   readonly steps: readonly OwnerStep[];
 }
 
@@ -25,27 +35,67 @@ const REBOOT_STEP: OwnerStep = {
   command: 'config apply',
 };
 
+/** An abort that has finished, according to the audit trail. */
+export interface PastAbort {
+  readonly name: string;
+  readonly entry: AuditEntry;
+  /** The changes that the operation had begun. */
+  readonly changes: readonly SecretChange[];
+}
+
+/** The operations whose last step was the end of an abort, newest first. */
+export async function readAborts(store: ClusterStore): Promise<PastAbort[]> {
+  const entries = (await store.readAudit()).entries.filter((entry) => !isUserAction(entry));
+  const ends = [...new Map(entries.map((entry) => [entry.operation, entry])).values()]
+    .filter(({ effect, outcome }) => effect === 'abandon' && outcome === 'ok')
+    .sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+  const history = ends.length === 0 ? [] : (await readHistory(store)).changes;
+  return ends.map((entry) => {
+    // An earlier operation may have had the same name. One that ended in Pending has recorded no change.
+    const named = history.filter(({ operation }) => operation === entry.operation);
+    const changes = entry.stage === 'Pending' ? [] : named.filter(({ uid }) => uid === named.at(-1)?.uid);
+    return { name: entry.operation, entry, changes };
+  });
+}
+
+/** Whether this is a leak response that was waiting when the abort of a rotation that had started ended. */
+export function tookPlaceOf(response: TalosOperation, { name, entry, changes: [change] }: PastAbort): boolean {
+  const { metadata, status } = response;
+  const [createdAt, endedAt] = [Date.parse(metadata.creationTimestamp), Date.parse(entry.time)];
+  const wasOpen = createdAt <= endedAt && !(Date.parse(status.completedAt ?? '') < endedAt);
+  return isLeakResponse(response) && metadata.name !== name && change !== undefined && wasOpen && !isRefused(response);
+}
+
 /** How an operation that is gone was aborted. `undefined` unless the audit trail shows that its abort finished. */
 export async function readFinishedAbort(store: ClusterStore, name: string): Promise<FinishedAbort | undefined> {
-  const { entries } = await store.readAudit();
-  const last = entries.findLast((entry) => entry.operation === name && !isUserAction(entry));
-  if (last?.effect !== 'abandon' || last.outcome !== 'ok') return undefined;
-  // An earlier operation may have had the same name. One that ended in Pending has recorded no change.
-  const named = (await readHistory(store)).changes.filter(({ operation }) => operation === name);
-  const own = last.stage === 'Pending' ? [] : named.filter(({ uid }) => uid === named.at(-1)?.uid);
+  const abort = (await readAborts(store)).find((each) => each.name === name);
+  if (abort === undefined) return undefined;
+  const { entry, changes } = abort;
   const values = await readValues(store, (await store.readState()).bundle);
-  const replaced = targetsOf(own.filter(({ outcome }) => outcome === 'replaced'));
-  const discarded = targetsOf(own.filter(({ outcome }) => outcome === 'abandoned'));
+  const replaced = targetsOf(changes.filter(({ outcome }) => outcome === 'replaced'));
+  const discarded = targetsOf(changes.filter(({ outcome }) => outcome === 'abandoned'));
+  const stage = OPERATION_STAGES.find((each) => each === entry.stage) ?? 'Pending';
+  const operations = await store.listOperations();
+  const response = operations.find((each) => tookPlaceOf(each, abort));
+  const replacing = operations
+    .filter((each) => isLeakResponse(each) && isUnderWay(each) && !isRefused(each))
+    .flatMap((each) => targetsOfOperation(each));
+  const leaks = (await readLeaks(store)).filter((leak) => recordedValue(leak) === values[leak.target]);
+  const steps = [
+    ...stepsAfterAbort(stage, discarded, store.directory),
+    ...(discarded.includes('etcd') ? [REBOOT_STEP] : []),
+    ...(replaced.length > 0 ? afterBundleChange({ unexported: await unexportedName(store) }) : []),
+  ];
   return {
-    time: last.time,
-    message: last.message,
+    time: entry.time,
+    message: entry.message,
     discarded,
     replaced,
-    leaked: targetsOf((await readLeaks(store)).filter((leak) => recordedValue(leak) === values[leak.target])),
-    steps: [
-      ...(discarded.includes('etcd') ? [REBOOT_STEP] : []),
-      ...(replaced.length > 0 ? afterBundleChange({ unexported: await unexportedName(store) }) : []),
-    ],
+    leaked: targetsOf(leaks).filter((target) => !replacing.includes(target)),
+    replacedBy: response?.metadata.name ?? '',
+    // A leak response has its own closing steps, and replaces the credentials again.
+    steps:
+      response === undefined ? steps : steps.filter(({ restoresAccess }) => restoresAccess && isUnderWay(response)),
   };
 }
 

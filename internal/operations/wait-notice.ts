@@ -1,4 +1,5 @@
 import type { Clock } from '../../pkg/clock/index.ts';
+import { isTalosError } from '../../pkg/talos/index.ts';
 import { QUIET_MS } from '../rotation/report-text.ts';
 
 /** Calls that fail closer together than this belong to one outage, as do all attempts of one call. */
@@ -8,11 +9,15 @@ const SAME_OUTAGE_MS = 45_000;
 export function waitNotice(
   clock: Pick<Clock, 'monotonic'>,
   say: (line: string) => void,
-  awaited = 'the Kubernetes API',
-): (error: Error, hasFailedBefore?: boolean) => void {
+  usual = 'the Kubernetes API',
+): (error: Error, hasFailedBefore?: boolean, node?: string) => void {
   let lastAt = Number.NEGATIVE_INFINITY;
   let errorAt = Number.POSITIVE_INFINITY;
-  return (error, hasFailedBefore = false) => {
+  return (error, hasFailedBefore = false, node = undefined) => {
+    const onNode = isTalosError(error)
+      ? `${node} to answer, because every control plane is needed`
+      : `${usual} on ${node}`;
+    const awaited = node === undefined ? usual : onNode;
     const now = clock.monotonic();
     if (!hasFailedBefore && now - lastAt > SAME_OUTAGE_MS) {
       errorAt = now + QUIET_MS;

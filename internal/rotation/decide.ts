@@ -8,6 +8,7 @@ import { withdrawApprovals } from './membership/approvals.ts';
 import { withExcludedWorkers } from './membership/excluded-workers.ts';
 import { awaitReplacement, retire } from './membership/retire.ts';
 import type { Observation } from './observation.ts';
+import { pausedText } from './owner-steps/before-switch.ts';
 import { caughtUp, isAborting } from './position.ts';
 import { quiescence } from './quiescence.ts';
 import { rebooting } from './reboot/rebooting.ts';
@@ -85,5 +86,5 @@ function recorded(context: Context): Decision | undefined {
 
 function paused({ observation }: Context): Decision | undefined {
   if (!observation.operation.spec.paused) return undefined;
-  return waitFor({ reason: 'PausedByUser', message: 'paused; no node is changed' }, SETTLE_RECHECK_MS);
+  return waitFor({ reason: 'PausedByUser', message: pausedText(observation.operation) }, SETTLE_RECHECK_MS);
 }

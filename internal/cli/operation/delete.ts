@@ -5,6 +5,7 @@ import { requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { findOperation, isUnderWay, resumeCommand } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
+import { abortWarning } from '../../rotation/owner-steps/aborted-hand-off.ts';
 import { RECORD_DOCUMENTS } from '../../store/index.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
@@ -14,7 +15,7 @@ import type { ExitName } from '../exit-codes.ts';
 import { UnusableOperationError } from '../kubernetes/unusable-operation.ts';
 import { liveLockOwner, lockCluster } from '../open-cluster.ts';
 import { commandFor, mayReadKeys, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
-import { afterAbort } from '../rotate/after-abort.ts';
+import { afterAbort, credentialLines } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { detachedText } from '../rotate/detached.ts';
 import { runRotation } from '../rotate/run.ts';
@@ -46,12 +47,14 @@ async function deleteFrom(invocation: Invocation, cluster: OpenedTarget): Promis
   const question = isUnderWay(operation)
     ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
     : `Delete the completed operation ${name}?`;
+  const warning = abortWarning(operation, store.directory);
+  if (warning !== undefined) output.say(warning);
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
   if ((await requestDeletion(asking, name)) === 'deleted') {
     await output.result({ operation: name, deleted: true }, `${name} deleted`);
     return 'ok';
   }
-  if (cluster.kind === 'controller') return await rollBack(invocation, cluster, name);
+  if (cluster.kind === 'controller') return await rollBack(invocation, cluster, operation);
   const holder = await liveLockOwner(cluster.store);
   if (holder !== undefined && !flag(invocation.options, 'takeOver')) {
     const text = `${name} is marked for deletion; process ${holder.pid} on ${holder.host} will roll it back`;
@@ -59,7 +62,7 @@ async function deleteFrom(invocation: Invocation, cluster: OpenedTarget): Promis
     return 'ok';
   }
   await lockCluster(cluster.store, invocation, `aborting ${name}`);
-  return await rollBack(invocation, cluster, name);
+  return await rollBack(invocation, cluster, operation);
 }
 
 /**
@@ -79,16 +82,17 @@ async function operationFor(invocation: Invocation, cluster: OpenedTarget): Prom
   );
 }
 
-async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: string): Promise<ExitName> {
+async function rollBack(invocation: Invocation, cluster: OpenedTarget, operation: TalosOperation): Promise<ExitName> {
   const { output, environment } = invocation;
   const { store } = cluster;
+  const { name } = operation.metadata;
   using view = createClusterView({ store, connections: await environment.connections(), clock: environment.clock });
   const log = createSilentLogger();
   const outcome = await runRotation(
     { ...invocation, cluster, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
     name,
   );
-  const { end, operation: last } = outcome;
+  const { end, operation: last = operation } = outcome;
   if (end === 'detached') {
     output.say(detachedText(invocation, cluster, outcome));
     return 'detached';
@@ -97,11 +101,12 @@ async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: str
     // The operation passed its point of no return just before it was marked for deletion, so it was not aborted.
     throw new CliError(
       'refused',
-      `${name} passed its point of no return before it could be aborted; it is in ${last?.status.stage ?? 'an unknown stage'}`,
+      `${name} passed its point of no return before it could be aborted; it is in ${last.status.stage}`,
     );
   }
   if (cluster.kind === 'controller' && !(await mayReadKeys(cluster))) {
     const status = `kubectl -n ${cluster.store.namespace} get taloscluster ${cluster.store.name} -o wide`;
+    for (const line of credentialLines(invocation, cluster, last)) output.say(line);
     await output.result(
       { operation: name, deleted: true },
       `${name} was aborted. To see what is left to do, run: ${status}`,
@@ -117,7 +122,7 @@ async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: str
   }
   const documents = await store.listDocuments();
   const kept = RECORD_DOCUMENTS.filter((record) => documents.includes(record));
-  if (last !== undefined && kept.length > 0 && tracksOf(last.spec).some((track) => track !== 'ca')) {
+  if (kept.length > 0 && tracksOf(last.spec).some((track) => track !== 'ca')) {
     const text = `${name} deleted. Kept ${kept.join(' and ')}: nodes may already use its keys. Finish that rotation with ${resumeCommand(last, remedyCommands(invocation, cluster))}`;
     await output.result({ operation: name, deleted: true, recordKept: true }, text);
     return 'ok';
@@ -126,7 +131,7 @@ async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: str
   if (settled !== undefined) output.say(settled);
   const followUp = await afterAbort(invocation, cluster, last);
   for (const line of followUp.lines) output.say(line);
-  const undone = last !== undefined && isRepair(last.spec) ? '; repaired nodes stay repaired' : ' and rolled back';
+  const undone = isRepair(last.spec) ? '; repaired nodes stay repaired' : ' and rolled back';
   await output.result({ operation: name, deleted: true, ...followUp.value }, `${name} was aborted${undone}`);
   return 'ok';
 }

@@ -23,6 +23,8 @@ const CELLS: Readonly<Record<Cell, { readonly text: string; readonly style: Styl
   draining: { text: '▽ draining', style: 'yellow' },
   rebooting: { text: '↻ rebooting', style: 'yellow' },
   done: { text: '✓', style: 'green' },
+  reverting: { text: '← to undo', style: 'yellow' },
+  reverted: { text: '← undone', style: 'dim' },
   late: { text: '! overdue', style: 'yellow' },
   blocked: { text: '! blocked', style: 'red' },
   unreachable: { text: '? offline', style: 'red' },

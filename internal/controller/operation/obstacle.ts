@@ -1,5 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { adviceFor, pendingStatus, type Reason, type Remedy, subjectOf } from '../../../api/v1alpha1/index.ts';
+import {
+  adviceFor,
+  pendingStatus,
+  type Reason,
+  type Remedy,
+  type Subject,
+  subjectOf,
+} from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   type OperationResourceStatus,
@@ -47,7 +54,7 @@ export async function reportObstacle(
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
   const others = status.conditions.filter(({ type }) => !types.includes(type));
-  const remedies: Remedy[] = given ? [...given] : generalRemedies(operation, reason);
+  const remedies: Remedy[] = given ? [...given] : generalRemedies(operation, reason, subject);
   const next: OperationResourceStatus = {
     ...status,
     observedGeneration: metadata.generation,
@@ -68,7 +75,9 @@ export async function reportObstacle(
  * The default remedies for an operation that cannot run. They include deleting a refused operation, except for a leak
  * response: deleting that would clear the finding while the leaked secrets still work.
  */
-function generalRemedies(operation: OperationResource, reason: Reason): Remedy[] {
+function generalRemedies(operation: OperationResource, reason: Reason, { admittedBehind }: Subject): Remedy[] {
+  if (admittedBehind !== undefined)
+    return [{ action: 'wait', description: `This leak response starts by itself once ${admittedBehind} has ended.` }];
   const { metadata, status = pendingStatus() } = operation;
   const withdraw = runAbort('If the operation is no longer wanted, delete it.', metadata.name);
   const mayWithdraw = isRefused({ status: { ...status, reason } }) && !isLeakResponse(operation);

@@ -1,11 +1,16 @@
 import { tmpdir } from 'node:os';
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { EXPORT_RECEIPTS_ANNOTATION, type OperationResource } from '../../../api/v1alpha1/resources/index.ts';
+import { isBeingAborted, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  EXPORT_RECEIPTS_ANNOTATION,
+  type OperationResource,
+  type TalosCluster,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
 import { ownerOf } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
 import { withdrawnFromSpec } from '../../rotation/membership/approvals.ts';
+import { stepsAfterAbort } from '../../rotation/owner-steps/aborted-hand-off.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { StoreError } from '../../store/index.ts';
 import { type KubernetesStore, lacksHealthCondition } from '../../store/kubernetes/index.ts';
@@ -113,6 +118,23 @@ function allowedHooksOnly({ allowedHooks, env, signal }: ControllerContext): Eva
   };
 }
 
+/** Records an operation's end on its cluster, with what an abort means for clients that have the new credentials. */
+function recordEnd(
+  events: ControllerContext['events'],
+  cluster: TalosCluster,
+  {
+    operation,
+    reason,
+    message,
+  }: { readonly operation: TalosOperation; readonly reason: string; readonly message: string },
+): void {
+  const { metadata, status } = operation;
+  events.record(cluster, { type: 'Normal', reason, note: `operation ${metadata.name}: ${message}` });
+  if (!isBeingAborted(operation)) return;
+  for (const { text, command } of stepsAfterAbort(status.stage, targetsOfOperation(operation)))
+    events.record(cluster, { type: 'Warning', reason, note: `operation ${metadata.name}: ${text}: ichor ${command}` });
+}
+
 /**
  * Logs each change of an operation's progress. Steps, blocks and the hand-off also become Events on the operation, and
  * its completion or abort becomes an Event on the TalosCluster.
@@ -131,9 +153,8 @@ function progressReporter(
     const { message } = decision.kind === 'wait' && reason !== 'CallFailed' ? operation.status : decision;
     const effect = decision.kind === 'act' ? decision.effect.kind : undefined;
     const cluster = clusters.get(store);
-    if (cluster && (effect === 'complete' || effect === 'abandon')) {
-      events.record(cluster, { type: 'Normal', reason, note: `operation ${name}: ${message}` });
-    }
+    if (cluster && (effect === 'complete' || effect === 'abandon'))
+      recordEnd(events, cluster, { operation, reason, message });
     const text = `${decision.kind} ${stage} ${message}`;
     if (saysTheSame(last, text)) return;
     last = text;

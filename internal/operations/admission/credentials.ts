@@ -1,8 +1,10 @@
-import { isAtLeast, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, isBeingAborted, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { ADMIN_CREDENTIALS } from '../../../api/v1alpha1/resources/admin-credentials.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
-import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
-import { targetsAskedFor } from '../operations.ts';
+import { hasHandoff, newerHandOff } from '../../rotation/owner-steps/before-switch.ts';
+import { authoritiesFor } from '../handoff/credentials.ts';
+import { isUnderWay, targetsAskedFor } from '../operations.ts';
 import type { Facts } from './facts.ts';
 import type { IssueCredentials, Refusal } from './move.ts';
 import { byHand } from './steps.ts';
@@ -27,10 +29,31 @@ export async function credentialsRefusal(
   const isDue =
     action === 'download' ? isAtLeast(status.stage, 'AwaitingCredentials') : status.stage === 'AwaitingCredentials';
   if (!isDue) return notAwaiting(`the operation ${metadata.name} is in stage ${status.stage}`, action);
+  const elsewhere = action === 'download' ? await notItsOwn(operation, facts) : undefined;
+  if (elsewhere !== undefined) return elsewhere;
   // A user whose role may acknowledge, but may not read the keys, is not checked.
   return missingRecordRefusal(facts).catch((error: unknown) =>
     isKubeError(error, 'forbidden') ? undefined : Promise.reject(error),
   );
+}
+
+/** Refuses a download of credentials that are about to be withdrawn, or that another rotation's CAs would issue. */
+async function notItsOwn(operation: TalosOperation, { store }: Facts): Promise<Refusal | undefined> {
+  const { metadata, status } = operation;
+  if (isBeingAborted(operation))
+    return refusal(`operation ${metadata.name} is being aborted`, 'Keep the credentials from before it.');
+  if (status.stage !== 'Done') return undefined;
+  const newer = newerHandOff(operation, await store.listOperations());
+  if (newer !== undefined)
+    return refusal(
+      `operation ${newer.metadata.name} is replacing these credentials`,
+      'Download them from that operation.',
+    );
+  const state = await store.readState();
+  const isRotating = Object.values(ADMIN_CREDENTIALS).some((ca) => authoritiesFor(state, ca).trust.length > 1);
+  return isRotating && !isUnderWay(operation)
+    ? refusal('an unfinished rotation is replacing these credentials', 'Finish it with ichor cluster rotate.')
+    : undefined;
 }
 
 /**

@@ -29,6 +29,8 @@ export interface HandoffOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** How long a call that fails is retried. Default: ten minutes. */
+  readonly patienceMs?: number | undefined;
   /** Prints one line for the user. */
   readonly say: (line: string) => void;
 }
@@ -62,9 +64,9 @@ export async function issueCredentials(
   options: HandoffOptions,
   files: Pick<CredentialFiles, 'read' | 'path'> = NO_FILES,
 ): Promise<IssuedCredentials> {
-  const { store, view, clock, signal } = options;
+  const { store, view, clock, signal, patienceMs } = options;
   const onWaiting = waitNotice(clock, options.say);
-  const retry = { clock, signal, onWaiting };
+  const retry = { clock, signal, onWaiting, patienceMs };
   const planes = await retryHandoff(() => view.controlPlanes(), retry);
   const issuedKubeconfig = await retryHandoff(() => view.issueKubeconfig(planes), retry);
   const held = await files.read();

@@ -1,6 +1,8 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
+import { messageOf } from '../../../pkg/errors/index.ts';
 import { isKubeError, isTransientForHandoff } from '../../../pkg/kube/index.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
+import { OperationError } from '../error.ts';
 
 /** How long a hand-off call is retried. An API server restart takes far less time. */
 const WINDOW_MS = 600_000;
@@ -11,31 +13,44 @@ const LONGEST_PAUSE_MS = 15_000;
 export interface RetryOptions {
   readonly clock: Clock;
   readonly signal?: AbortSignal;
+  /** How long one call is retried. Default: ten minutes. */
+  readonly patienceMs?: number | undefined;
   /** Called before the first retry delay of this call, so that the caller can tell the user once. */
-  readonly onWaiting: (error: Error, hasFailedBefore: boolean) => void;
+  readonly onWaiting: (error: Error, hasFailedBefore: boolean, node?: string) => void;
 }
 
 /**
  * Retries a hand-off call on transient errors for up to ten minutes, then throws the last error. The delay grows from 1
  * s to 15 s, or follows the API server's Retry-After if that is longer. A permanent error (a rejected certificate,
- * Forbidden, NotFound or a webhook denial) is thrown immediately.
+ * Forbidden, NotFound or a webhook denial) is thrown immediately. If the call needs one `node`, the error names it.
  */
-export async function retryHandoff<T>(call: () => Promise<T>, options: RetryOptions): Promise<T> {
-  const { clock, signal } = options;
-  const until = clock.monotonic() + WINDOW_MS;
+export async function retryHandoff<T>(call: () => Promise<T>, options: RetryOptions, node?: string): Promise<T> {
+  const { clock, signal, patienceMs = WINDOW_MS } = options;
+  const until = clock.monotonic() + patienceMs;
   for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(pause * 2, LONGEST_PAUSE_MS)) {
     try {
       return await call();
     } catch (error) {
       const wait = Math.max(pause, isKubeError(error) ? (error.retryAfterMs ?? 0) : 0);
-      if (!isTransient(error) || clock.monotonic() + wait > until) throw error;
-      options.onWaiting(error as Error, pause > FIRST_PAUSE_MS);
+      if (!isTransient(error)) throw error;
+      if (clock.monotonic() + wait > until) throw node === undefined ? error : downError(node, error);
+      options.onWaiting(error as Error, pause > FIRST_PAUSE_MS, node);
       await clock.sleep(wait, signal);
     }
   }
 }
 
+/** The error for a node that the new credentials cannot be tested on. */
+export function downError(node: string, cause: unknown): OperationError {
+  return new OperationError(
+    'unreachable',
+    `cannot test the credentials, because ${node} is down: ${messageOf(cause)}`,
+    `Power on ${node} or make it reachable, and try again.`,
+    cause,
+  );
+}
+
 /** The hand-off also calls the Talos API, so an error from a rebooting node counts as transient too. */
-function isTransient(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return isTransientForHandoff(error) || isTalosError(error, 'unreachable', 'timeout', 'interrupted');
 }

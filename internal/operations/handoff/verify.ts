@@ -44,12 +44,12 @@ export async function verifyCredentials(credentials: AdminCredentials, options: 
   const servers = new Map<MachineRef, string>();
   for (const machine of options.controlPlanes) {
     const { name, address } = machine;
-    const { tag, port } = await retryHandoff(() => askTalos(credentials, machine, options), options);
+    const { tag, port } = await retryHandoff(() => askTalos(credentials, machine, options), options, name);
     tried.push(`talosconfig: ${name} (${address}) answered, Talos ${tag}`);
     servers.set(machine, `https://${joinAddress({ host: address, port })}`);
   }
   for (const [machine, server] of servers) {
-    const found = await retryHandoff(() => askNode(credentials, { machine, server }, options), options);
+    const found = await retryHandoff(() => askNode(credentials, { machine, server }, options), options, machine.name);
     tried.push(`kubeconfig: ${machine.name} ${found}`);
   }
   const found = await retryHandoff(() => askEndpoint(credentials, options), options);

@@ -5,6 +5,7 @@ import {
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { declareLeak } from '../../engine/leaks/declare.ts';
+import { abortWarning } from '../../rotation/owner-steps/aborted-hand-off.ts';
 import { hasRefusedSource, isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { openOperations } from '../../store/knowledge.ts';
@@ -39,7 +40,7 @@ export async function operationToResume(
 /** How the running operation ends when a leak response is waiting for it. */
 export interface Ending {
   readonly aborts: boolean;
-  /** One sentence that tells the user how that operation will end. */
+  /** Tells the user how that operation will end. */
   readonly text: string;
 }
 
@@ -52,7 +53,7 @@ export async function endingOf(view: ClusterView, ahead: TalosOperation): Promis
     return { aborts: false, text: 'Ichor finishes that repair first.' };
   const { abandonable, why } = await abortability(ahead, view);
   const text = abandonable
-    ? `Ichor aborts it first (${why}).`
+    ? [`Ichor aborts it first (${why}).`, abortWarning(ahead) ?? []].flat().join(' ')
     : `Ichor finishes it first, without waiting for clients or tokens. It is too late to abort it: ${why}.`;
   return { aborts: abandonable, text };
 }

@@ -3,6 +3,7 @@ import { isProxyFault } from '../../../pkg/net/index.ts';
 import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
+import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { CHECK_ROUTE } from '../../rotation/remedies/nodes.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
@@ -51,7 +52,10 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   if (underWay !== undefined) {
     const isDown = drift.length > 0 || nodes.incomplete !== undefined;
     const lacksCa = isDown && (await outlivedCa(facts.store, underWay));
-    return [...(lacksCa ? [toRepair('Bring the new CA to the nodes.')] : []), operationStep(facts, underWay)];
+    return [
+      ...(lacksCa ? [toRepair('Bring the new CA to the nodes.')] : []),
+      handOffStep(facts, underWay, nodes) ?? operationStep(facts, underWay),
+    ];
   }
   if (stranded.length > 0) return [await toResumeRecords(facts, stranded)];
 
@@ -97,6 +101,27 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
     rebootRequired.length > 0 && toRepair('Reboot the control planes, so that etcd reloads its CAs.'),
     unconfirmed.length > 0 && toRepair(DOUBT, { ...PLAIN_REPAIR, approved: unconfirmed }),
   ].filter((step) => typeof step === 'object');
+}
+
+/**
+ * The step at the hand-off, if the nodes have gone down or come back since the status was stored. No process may be
+ * running to update it.
+ */
+function handOffStep(facts: Facts, operation: TalosOperation, nodes: Compared): AdvisedStep | undefined {
+  const { metadata, spec, status } = operation;
+  if (status.reason !== 'AwaitingCredentials' || metadata.deletionTimestamp !== undefined) return undefined;
+  if (nodes.isUnreachable) return { advice: fix(NO_ANSWER) };
+  const down = nodes.unread.filter((name) => !(nodes.workers.includes(name) && spec.excludeNodes?.includes(name)));
+  const isSick = Boolean(nodes.etcd?.length || nodes.notReady.length || nodes.silentApiServers?.length);
+  const [node] = down;
+  if (downAtHandOff(status) !== undefined)
+    return node === undefined && !isSick ? toFinish(facts, operation) : undefined;
+  if (node === undefined) {
+    const description = etcdAdvice(nodes) ?? apiServerAdvice(nodes);
+    return description === undefined ? undefined : { advice: fix(description) };
+  }
+  const description = `Power on ${someNames(down)}, which the rotation needs to continue. For the other ways out, run ichor operation explain.`;
+  return { advice: { action: 'power-on', node, description } };
 }
 
 /** The next step for an unfinished operation. If it is blocked, the engine's own remedies are used. */

@@ -96,6 +96,15 @@ describe('progressTable, which gives the state of each node in each stage of a r
     },
   );
 
+  it('shows which nodes an abort has rolled back', () => {
+    const status = { applied: [wasTold('cp1', 'Pending'), wasTold('cp2', 'Accepting')] };
+    const operation = anOperation({ stage: 'AwaitingCredentials', status });
+    const aborted = { ...operation, metadata: { ...operation.metadata, deletionTimestamp: ago(5) } };
+
+    expect(column(aborted, 0)).toEqual(['reverted', 'reverting', 'pending', 'pending']);
+    expect(column(aborted, 1)).toEqual(Array(4).fill('pending'));
+  });
+
   it('marks the node of a control plane pod that stays unready', () => {
     const kubernetes = { unreadyControlPlanePods: { known: true, value: ['kube-scheduler-cp2'] } } as const;
     const blocker = controlPlanePodsReady(contextOf({ ...anObservation(), kubernetes }));

@@ -1,5 +1,6 @@
 import {
   isAtLeast,
+  isBeingAborted,
   isCaTarget,
   type OperationStage,
   operationAbandonable,
@@ -13,6 +14,7 @@ import { droppedFirstByWorkers } from '../../rotation/ca/behind.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Context } from '../../rotation/context.ts';
 import { isExcluded } from '../../rotation/membership/participation.ts';
+import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
 import { rebootNeed } from '../../rotation/reboot/need.ts';
 import { hasCause } from '../../rotation/report-text.ts';
 import { openStages } from '../../rotation/summaries.ts';
@@ -45,6 +47,8 @@ export type Cell =
   | 'draining'
   | 'rebooting'
   | 'done'
+  | 'reverting'
+  | 'reverted'
   | 'unaffected'
   | 'late'
   | 'unreachable'
@@ -78,10 +82,12 @@ export function progressTable(operation: TalosOperation, nodes: readonly TableNo
     (column !== 'Finalizing' && descriptorsOf(cas).some(({ concerns }) => concerns === 'all')) ||
     (column === 'Accepting' && tracksOf(spec).some((track) => track === 'join' || track === 'repair'));
   const current = keyCells(operation) ?? rolloutCells(operation, nodes);
+  const rollback = rollbackOf(operation);
   const trouble = troubleOf(operation, nodes);
 
   function cellOf({ name, role }: TableNode, column: OperationStage): Cell {
     if (!stages.includes(column) || (role === 'worker' && !affectsWorkers(column))) return 'unaffected';
+    if (rollback !== undefined) return rollback(name, column);
     if (column === status.stage) return current.get(name) ?? 'pending';
     // A stage ends without an excluded worker, which may have missed it.
     const reached = isExcluded(operation, { name, role: role === 'worker' ? role : 'controlplane' })
@@ -96,6 +102,23 @@ export function progressTable(operation: TalosOperation, nodes: readonly TableNo
       role: node.role,
       cells: nodeStages.map((column) => (column === heldUp && trouble(node)) || cellOf(node, column)),
     })),
+  };
+}
+
+/** The cells of an operation that is being rolled back. An abort never rolls back join secrets. */
+function rollbackOf(operation: TalosOperation): ((node: string, column: OperationStage) => Cell) | undefined {
+  const { spec, status } = operation;
+  const { caRotation, keyRotation } = status;
+  const hasCas = tracksOf(spec).includes('ca');
+  if (!isBeingAborted(operation) || !(hasCas || tracksOf(spec).includes('keys'))) return undefined;
+  return (node, column) => {
+    // The CAs are rolled back last. The keys' states compare each node with the step that the abort interrupted.
+    const stage = (hasCas ? caRotation : rolloutOf(status)).applied.find(({ machine }) => machine === node)?.stage;
+    const lacksKeys = keyRotation?.nodes?.some(({ name, state }) => name === node && state === 'Pending');
+    const isBack = hasCas ? stage === 'Pending' : lacksKeys && (keyRotation?.step ?? 'Add') === 'Add';
+    if (stage === undefined || !isAtLeast(status.stage, column)) return 'pending';
+    if (isBack) return 'reverted';
+    return isAtLeast(stage, column) ? 'reverting' : 'pending';
   };
 }
 
@@ -148,6 +171,13 @@ function awaitingSecondConfig(
 /** Marks the nodes that hold up the operation. A short wait does not count, because a node may be restarting. */
 function troubleOf(operation: TalosOperation, nodes: readonly TableNode[]): (node: TableNode) => Cell | undefined {
   const { state, reason } = operationStanding(operation);
+  const { stage, remedies = [] } = operation.status;
+  // No node restarts at the hand-off, so one that is down is marked at once.
+  if (stage === 'AwaitingCredentials' && (reason === 'AwaitingCredentials' || state === 'Paused')) {
+    const down = downAtHandOff(operation.status);
+    const cell = remedies.some(({ action }) => action === 'power-on') ? 'unreachable' : 'blocked';
+    return ({ name, seen }) => (seen === 'unreachable' ? seen : name === down ? cell : undefined);
+  }
   if (state !== 'Blocked' && !hasCause(operation.status)) return () => undefined;
   const names = nodes.map(({ name }) => name);
   const { node } = subjectOf(operation.status, names);

@@ -1,11 +1,5 @@
-import {
-  adviceFor,
-  HANDOFF_ANNOTATION,
-  handoffToken,
-  isBeingAborted,
-  type Remedy,
-  type TalosOperation,
-} from '../../../api/v1alpha1/index.ts';
+import { adviceFor, isBeingAborted, type Remedy, subjectOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isHandOffComplete, pausedText } from '../../rotation/owner-steps/before-switch.ts';
 import { isBlocked, isRefused } from '../../rotation/queue.ts';
 import { needsAdvice } from '../../rotation/report-text.ts';
 import { isUnderWay } from '../operations.ts';
@@ -44,20 +38,23 @@ export interface Standing extends Pick<Stop, 'message' | 'advice'> {
 
 /** What an operation is doing or waiting for, from the stored operation alone. */
 export function operationStanding(operation: TalosOperation, stop?: Stop): Standing {
-  const { metadata, spec, status } = operation;
+  const { spec, status } = operation;
   const { reason, message, remedies = [] } = status;
   const stored = { reason, message, remedies, advice: adviceFor(reason) };
   const isAbandoning = isBeingAborted(operation);
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
   if (status.phase === 'Pending' && isRefused(operation)) return { ...stored, state: 'Refused' };
   if (status.phase === 'Pending' && remedies.length > 0) return { ...stored, state: 'Queued' };
-  if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
+  if (spec.paused && !isAbandoning)
+    return { ...stored, ...(isHandOffComplete(operation) && { message: pausedText(operation) }), state: 'Paused' };
   if (stop !== undefined)
     return { message: stop.message, advice: stop.advice, state: 'Stopped', reason: 'Stopped', remedies: [] };
+  if (reason === 'ForeignOperation' && subjectOf(status).admittedBehind !== undefined && status.phase === 'Pending')
+    return { ...stored, advice: '', state: 'Queued' };
   if (isBlocked(operation)) return { ...stored, state: 'Blocked' };
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
   // The status asks for the acknowledgement until the engine has seen it.
-  if (reason === 'AwaitingCredentials' && metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation))
+  if (reason === 'AwaitingCredentials' && isHandOffComplete(operation))
     return { reason, message: 'the hand-off is complete', advice: '', remedies: [], state: 'Running' };
   return {
     ...stored,

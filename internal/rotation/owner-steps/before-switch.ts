@@ -1,4 +1,11 @@
-import { isCaTarget, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  HANDOFF_ANNOTATION,
+  handoffToken,
+  isCaTarget,
+  type OperationStatus,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../ca/targets/index.ts';
 import { isWaived } from '../clients/model.ts';
 import { printable } from '../clients/printable.ts';
@@ -9,6 +16,34 @@ import { type OwnerStep, workloadSteps } from './step.ts';
 /** Whether an operation replaces the user's talosconfig or kubeconfig. */
 export function hasHandoff(operation: TalosOperation): boolean {
   return descriptorsOf(targetsOfOperation(operation).filter(isCaTarget)).some(({ handOff }) => handOff);
+}
+
+/** The operation that is replacing the credentials of a completed one, once it has stored its new CAs. */
+export function newerHandOff(completed: TalosOperation, all: readonly TalosOperation[]): TalosOperation | undefined {
+  if (completed.status.stage !== 'Done') return undefined;
+  return all.find(
+    (each) => each.status.stage !== 'Done' && each.status.caRotation.certificates.length > 0 && hasHandoff(each),
+  );
+}
+
+/** Whether the owner has completed the hand-off, and the operation has not moved on yet. */
+export function isHandOffComplete({ metadata, status }: Pick<TalosOperation, 'metadata' | 'status'>): boolean {
+  return (
+    status.stage === 'AwaitingCredentials' &&
+    metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation)
+  );
+}
+
+/** The message of a paused operation. A hand-off can be completed during the pause, and takes effect after it. */
+export function pausedText(operation: TalosOperation): string {
+  return isHandOffComplete(operation)
+    ? 'paused; the hand-off is complete, so the old credentials stop working after you resume'
+    : 'paused; no node is changed';
+}
+
+/** The node that has gone down while the operation waits at the hand-off, according to its status. */
+export function downAtHandOff({ reason, subject }: Pick<OperationStatus, 'reason' | 'subject'>): string | undefined {
+  return reason === 'AwaitingCredentials' ? subject?.node : undefined;
 }
 
 const EXPORT_KEYS: OwnerStep = {

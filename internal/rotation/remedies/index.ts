@@ -2,6 +2,7 @@ import { adviceFor, type Reason, type Remedies, type Remedy } from '../../../api
 import type { Context } from '../context.ts';
 import type { Blocker, Decision } from '../decision.ts';
 import type { Observation } from '../observation.ts';
+import { abortWarning } from '../owner-steps/aborted-hand-off.ts';
 import { abandonableNow } from '../position.ts';
 import { isLeakResponse } from '../queue.ts';
 import { contextOf } from '../tracks.ts';
@@ -35,6 +36,6 @@ function abort(context: Context, others: readonly Remedy[]): Remedy[] {
   const isOffered = others.some(({ intent }) => intent?.kind === 'abort');
   if (isOffered || isDraft(context) || operation.metadata.deletionTimestamp !== undefined) return [];
   if (!abandonableNow(context).abandonable) return [];
-  const cost = isLeakResponse(operation) ? ' The leaked CAs and keys then stay valid.' : '';
-  return [runAbort(`Abort the operation.${cost}`, operation.metadata.name)];
+  const costs = [isLeakResponse(operation) && 'The leaked CAs and keys then stay valid.', abortWarning(operation)];
+  return [runAbort(['Abort the operation.', ...costs].filter(Boolean).join(' '), operation.metadata.name)];
 }

@@ -1,6 +1,7 @@
 import { POLICY_LABEL } from '../../../api/v1alpha1/confirmations.ts';
 import { adviceFor, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
+import { nodeDown } from '../gates/node-down.ts';
 import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
 import { type Adviser, fix, type OptionChange, resumeWith, rotateWith, run } from './remedy.ts';
@@ -21,13 +22,21 @@ const INVALIDATE: OptionChange = {
   value: 'Invalidate',
 };
 
+function forHandOff(context: Context): readonly Remedy[] {
+  const down = nodeDown(context);
+  if (down !== undefined) return ADVISERS[down.reason]?.(context, down) ?? [fix(adviceFor(down.reason))];
+  return [
+    run('Complete the hand-off to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
+  ];
+}
+
 function forApproval(context: Context): Remedy[] {
   const { metadata, spec } = context.observation.operation;
   const policy = spec.keyRotation?.awaitApproval ? metadata.annotations[POLICY_LABEL] : undefined;
   if (policy !== undefined)
     return [
       fix(
-        `Only the pair's policy approves this revision. Where the Active's policy is, run ichor policy approve ${policy}.`,
+        `Only the pair's policy approves this revision. Where the Active's policy is, run ichor policy approve ${policy}. If this cluster's policy was deleted, first create it again under that name.`,
       ),
     ];
   const approval: OptionChange = { flags: ['--approve'], field: 'spec.keyRotation.awaitApproval', value: false };
@@ -65,9 +74,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   RetireRefused: forRefusedRetirement,
 
   // Waits that the user must end.
-  AwaitingCredentials: () => [
-    run('Complete the hand-off to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
-  ],
+  AwaitingCredentials: forHandOff,
   PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], { field: 'spec.paused', value: false })],
   WaitingApproval: forApproval,
 

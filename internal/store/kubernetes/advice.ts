@@ -8,11 +8,12 @@ import {
   type Remedy,
 } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
+import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
 import { type OwnerStep, workloadStepLines } from '../../rotation/owner-steps/step.ts';
 import { commandLine, commandsOf, kubectl } from '../command-line.ts';
 import type { ObjectName } from './objects.ts';
 
-type AdvisedStatus = Pick<OperationStatus, 'reason' | 'message' | 'remedies' | 'caRotation'>;
+type AdvisedStatus = Pick<OperationStatus, 'reason' | 'message' | 'remedies' | 'caRotation' | 'subject'>;
 
 /** The options with which an ichor command selects a TalosCluster. */
 export function clusterSelection({ namespace, name }: ObjectName): string[] {
@@ -93,13 +94,13 @@ export function statusAdvice(
   const { reason, message, remedies } = status;
   if (remedies === undefined) return undefined;
   const ways = remedies.map((remedy) => [remedy.description, ...controllerCommands(cluster, operation, remedy)]);
-  if (reason === 'AwaitingCredentials') {
+  const isOwnersTurn = reason === 'AwaitingCredentials' && downAtHandOff(status) === undefined;
+  if (isOwnersTurn) {
     const description = 'If an administrator already has the new credentials, complete the hand-off with kubectl.';
     ways.push([description, kubectlAcknowledge(cluster, operation, status)]);
   }
   const lines = ways.map((way, index) => `${ways.length > 1 ? `${index + 1}. ` : ''}${way.join('\n     ')}`);
-  const first =
-    reason === 'AwaitingCredentials' ? stepLines(cluster, 'Before you complete the hand-off:', beforeSwitch) : [];
+  const first = isOwnersTurn ? stepLines(cluster, 'Before you complete the hand-off:', beforeSwitch) : [];
   const choose = first.length > 0 ? 'Then do one of these:' : 'Do one of these:';
   return [`${reason}: ${message}`, ...first, ...(ways.length > 1 ? [choose] : []), ...lines].join('\n');
 }

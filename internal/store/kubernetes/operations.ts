@@ -23,6 +23,7 @@ import {
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { isMapping } from '../../../pkg/yaml/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
+import { abortWarning } from '../../rotation/owner-steps/aborted-hand-off.ts';
 import type { OwnerStep } from '../../rotation/owner-steps/step.ts';
 import { isRefused, isUnderWay } from '../../rotation/queue.ts';
 import { requireUnderstood, StaleOperationError, StoreError } from '../error.ts';
@@ -53,10 +54,13 @@ export function operationStore(
   async function advise(operation: TalosOperation): Promise<string | undefined> {
     const { metadata, status } = operation;
     const steps = await ownerSteps(operation);
-    return (
+    const advice =
       statusAdvice(cluster, metadata.name, status, steps) ??
-      (status.phase === 'Completed' ? closingAdvice(cluster, steps) : undefined)
-    );
+      (status.phase === 'Completed' ? closingAdvice(cluster, steps) : undefined);
+    // Nothing asks before a deletion with kubectl, so the advice carries the warning, unless a remedy does.
+    const isWarned = status.remedies?.some(({ intent }) => intent?.kind === 'abort');
+    const isDue = !isWarned && (advice !== undefined || metadata.deletionTimestamp !== undefined);
+    return [advice, isDue && abortWarning(operation)].filter(Boolean).join('\n') || undefined;
   }
 
   function translate(error: unknown, name: string): unknown {

@@ -1,6 +1,7 @@
 import { HANDOFF_ANNOTATION, handoffToken } from '../../../../api/v1alpha1/index.ts';
 import { type Context, isKnown } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
+import { nodeDown } from '../../gates/node-down.ts';
 import { pass } from '../../pass.ts';
 import { roll } from '../../reboot/roll.ts';
 import { isPending } from '../../track.ts';
@@ -21,9 +22,13 @@ export function acknowledged(context: Context): Decision | undefined {
   const expected = handoffToken(context.status);
   // If the status lists no certificate, the expected token is empty and must not count as an acknowledgement.
   if (expected !== '' && given === expected) return undefined;
+  const down = nodeDown(context);
+  const state = down?.reason === 'MachineUnknown' ? 'unreachable' : 'not healthy';
+  const awaits = down && `${down.node} is ${state}, and the rotation cannot continue past the hand-off without it`;
   return waitFor({
     reason: 'AwaitingCredentials',
     message: 'the new talosconfig and kubeconfig are ready; waiting for you to complete the hand-off',
+    ...(down && awaits && { awaits, message: `${awaits}: ${down.message}`, subject: { node: down.node } }),
     // The acknowledgement is an annotation on the operation, so no node needs to be watched.
     machines: [],
   });
