@@ -22,10 +22,18 @@ export function summarize(
   return {
     observedGeneration: policy.metadata.generation,
     lastRun: lastRunOf(policy.spec, clusters),
-    nextRun: clusters.flatMap(({ nextRun }) => nextRun ?? []).sort()[0],
+    nextRun: clusters.flatMap((each) => nextRunOf(policy, each) ?? []).sort()[0],
     clusters,
     conditions: stampConditions(policy.status?.conditions, [readiness, freshness, backupStale(observation)], now),
   };
+}
+
+/** When the policy next rotates a cluster. The stored time stays while it starts nothing, to tell what is overdue. */
+export function nextRunOf(
+  { spec }: { readonly spec?: Pick<RotationPolicySpec, 'suspend'> },
+  { nextRun, reason }: PolicyClusterStatus,
+): string | undefined {
+  return spec?.suspend || reason === 'InvalidPolicy' ? undefined : nextRun;
 }
 
 /** When a secret that this policy rotates was last replaced on these clusters, by the policy or by hand. */

@@ -26,16 +26,19 @@ import type {
   Selection,
 } from '../operations/fleet/fleet.ts';
 import { operationStanding, type Stop } from '../operations/status/progress.ts';
-import { progressTable, stageProgressOf } from '../operations/status/progress-table.ts';
+import { progressTable, stageProgressOf, type TableNode } from '../operations/status/progress-table.ts';
 import { replacementsOf } from '../rotation/history/changes.ts';
-import { stepsBeforeSwitch } from '../rotation/owner-steps/before-switch.ts';
+import { abortWarning } from '../rotation/owner-steps/aborted-hand-off.ts';
+import { downAtHandOff, isHandOffComplete, stepsBeforeSwitch } from '../rotation/owner-steps/before-switch.ts';
+import { fix, runAbort } from '../rotation/remedies/remedy.ts';
 import { hasCause } from '../rotation/report-text.ts';
 import { staleWorkloadsOf } from '../rotation/workloads/listed.ts';
 import { stepClause } from '../rotation/workloads/steps.ts';
 import { readHandOff } from '../store/owner-steps.ts';
 import { clientFields } from './clients.ts';
+import { type Related, relatedTo, replacedOperation } from './related.ts';
 import { resultOf } from './result.ts';
-import { commandWords, stepMessage, withSelection } from './steps.ts';
+import { commandWords, stepMessage, withoutBareFlags, withSelection } from './steps.ts';
 import { workloadFields } from './workloads.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
@@ -100,7 +103,8 @@ export function operationMessage(
     cluster,
     commandsFor,
     selection,
-  }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor' | 'selection'>,
+    store,
+  }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor' | 'selection'> & Partial<Pick<FleetCluster, 'store'>>,
   operation: TalosOperation,
   stop: Stop | undefined,
   nodes?: readonly NodeOverview[],
@@ -110,7 +114,7 @@ export function operationMessage(
   const rewrite = status.keyRotation?.rewrite;
   const standing = operationStanding(operation, stop);
   const remedies = standing.remedies.map((remedy) => ({
-    description: withSelection(remedy.description, selection),
+    description: withSelection(withoutBareFlags(remedy.description, namespace !== ''), selection),
     commands: commandsFor(metadata.name, remedy),
   }));
   const commandText: CommandText = (_, remedy) => (remedy && commandsFor(metadata.name, remedy)[0]) ?? '';
@@ -126,11 +130,17 @@ export function operationMessage(
     remedies,
     message: withSelection(standing.message, selection),
     advice: withSelection(
-      remedies.length === 0 ? standing.advice : adviceText({ ...standing, reason: status.reason }, commandText),
+      remedies.length === 0
+        ? withoutBareFlags(standing.advice, namespace !== '')
+        : adviceText({ ...standing, reason: status.reason }, commandText),
       selection,
     ),
-    late: ['Running', 'Abandoning'].includes(standing.state) && hasCause(status),
+    late:
+      (['Running', 'Abandoning'].includes(standing.state) && hasCause(status)) ||
+      (standing.state === 'ActionRequired' && downAtHandOff(status) !== undefined),
     handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
+    handoffComplete: isHandOffComplete(operation),
+    abortWarning: withSelection(abortWarning(operation, store?.directory) ?? '', selection),
     stage: status.stage,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',
     createdAt: timestampOf(metadata.creationTimestamp),
@@ -154,7 +164,7 @@ export function operationMessage(
     })),
     abandonable: operationAbandonable(operation).abandonable && stop?.pastReturn !== metadata.name,
     ...(nodes && {
-      ...progressTable(operation, nodes),
+      ...progressTable(operation, nodes.map(seenAtHandOff(operation))),
       ...workloadFields(operation),
       statusCommand: `ichor ${commandWords('cluster status', selection)}`,
       historyFull: status.history.length >= HISTORY_LENGTH,
@@ -163,24 +173,48 @@ export function operationMessage(
   });
 }
 
+/** At the hand-off no process may be running, so only the last reading of the nodes shows one that is down. */
+function seenAtHandOff({ spec, status }: TalosOperation): (node: NodeOverview) => TableNode {
+  return (node) => {
+    const isNeeded = status.stage === 'AwaitingCredentials' && !spec.excludeNodes?.includes(node.name);
+    return isNeeded && node.unreachable ? { ...node, seen: 'unreachable' } : node;
+  };
+}
+
 /** The response of every call that returns one operation. */
 export async function operationResponse(
   cluster: FleetCluster,
   operation: TalosOperation,
 ): Promise<{ operation: Operation }> {
-  return { operation: await detailedMessage(cluster, operation, await cluster.stop(), await cluster.nodes()) };
+  const state = await Promise.all([cluster.stop(), cluster.nodes(), relatedTo(cluster, operation)]);
+  return { operation: await detailedMessage(cluster, operation, state) };
 }
+
+/** The operation with the ways on that remain once the policy that would approve it is gone. */
+function withoutPolicy(operation: TalosOperation, policy: string): TalosOperation {
+  const remedies = [
+    fix(
+      `Its policy ${policy} was deleted, so nobody can approve it. Create the policy again under that name, and it takes over this operation.`,
+    ),
+    runAbort('If neither cluster of the pair uses the new key yet, abort the operation.', operation.metadata.name),
+  ];
+  return { ...operation, status: { ...operation.status, remedies } };
+}
+
+/** What an operation's page shows besides the operation. */
+export type Surroundings = readonly [Stop | undefined, readonly NodeOverview[], Related];
 
 /** An operation's message with the parts that must be read from the store. */
 export async function detailedMessage(
   cluster: FleetCluster,
   operation: TalosOperation,
-  stop: Stop | undefined,
-  nodes: readonly NodeOverview[],
+  [stop, nodes, { deletedPolicy, ...related }]: Surroundings,
 ): Promise<Operation> {
   const steps = stepsBeforeSwitch(await readHandOff(cluster.store, operation));
   return {
-    ...operationMessage(cluster, operation, stop, nodes),
+    ...operationMessage(cluster, deletedPolicy ? withoutPolicy(operation, deletedPolicy) : operation, stop, nodes),
+    ...related,
+    replaces: await replacedOperation(cluster, operation),
     stepsBeforeSwitch: steps.map((step) => stepMessage(step, cluster.selection)),
     result: await resultOf(cluster, operation),
   };

@@ -26,6 +26,7 @@ import type { Caller } from './access/access.ts';
 import { type Admitted, allowedMethods, createGate, type Gate, identify, readBundle } from './access/gate.ts';
 import { RIGHTS } from './access/rights.ts';
 import { accessNotes, clientNotes } from './clients.ts';
+import { promptly } from './hand-off.ts';
 import { createSlots, type Slots } from './limits.ts';
 import { clusterMessage, detailedCluster, operationMessage, operationResponse, policyMessage } from './messages.ts';
 import { checkReviewed, planResponse, requestOf, staleCopyNotes } from './plan.ts';
@@ -227,10 +228,9 @@ function confirmations(shared: Shared) {
       const { namespace, name } = request;
       await caller.authorize(readBundle(cluster));
       using live = connect(shared, { caller, cluster }, context);
-      const { texts, tried, token } = await downloadCredentials(
-        live,
-        await findOperation(cluster.store, name),
-        caller.name,
+      const operation = await findOperation(cluster.store, name);
+      const { texts, tried, token } = await promptly(cluster, operation, live, (options) =>
+        downloadCredentials(options, operation, caller.name),
       );
       log.info('user downloaded admin credentials', {
         user: caller.name,
@@ -244,11 +244,10 @@ function confirmations(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.AcknowledgeCredentials);
       const { store, files } = call.cluster;
       using live = connect(shared, call, context);
-      const operation = await confirmDownload(live, await findOperation(store, request.name), {
-        token: request.handoffToken,
-        user: call.caller.name,
-        files,
-      });
+      const waiting = await findOperation(store, request.name);
+      const operation = await promptly(call.cluster, waiting, live, (options) =>
+        confirmDownload(options, waiting, { token: request.handoffToken, user: call.caller.name, files }),
+      );
       await call.cluster.resume(request.name);
       return record(shared, call, operation, 'acknowledged the new credentials');
     },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withSelection } from './steps.ts';
+import { withoutBareFlags, withSelection } from './steps.ts';
 
 const selected = (text: string): string => withSelection(text, () => ['--dir', '/my prod']);
 
@@ -13,4 +13,12 @@ it.each([
 
   expect(selected(text.replaceAll('@', ''))).toBe(expected);
   expect(selected(expected)).toBe(expected);
+});
+
+it('gives a browser no flag without its command', () => {
+  const text =
+    'Power on w1. If it has moved, pass --node-address, or with the controller set spec.address. Or run ichor operation resume --drain never.';
+
+  expect(withoutBareFlags(text, false)).toBe('Power on w1. Or run ichor operation resume --drain never.');
+  expect(withoutBareFlags(text, true)).toContain('If it has moved, set spec.address.');
 });

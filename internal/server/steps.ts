@@ -21,6 +21,15 @@ export function withSelection(text: string, selection: Selection): string {
   );
 }
 
+/** Drops the sentences that say to pass a flag to the command that was just run, because a browser has run none. */
+export function withoutBareFlags(text: string, hasController: boolean): string {
+  const kept = text
+    .split(/(?<=\.) /)
+    .map((sentence) => sentence.replace(/^(.*)\bpass --[\w-]+, or with the controller /, hasController ? '$1' : '$&'))
+    .filter((sentence) => !/ --[a-z]/.test(sentence) || /\b(ichor|kubectl|talosctl) /.test(sentence));
+  return kept.join(' ') || text;
+}
+
 /** Converts an owner's step to its API message. */
 export function stepMessage({ text, command, workloads, topic }: OwnerStep, selection: Selection): NextStep {
   return create(NextStepSchema, {

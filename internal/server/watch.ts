@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
+import type { Operation } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import type {
   WatchClusterResponseSchema,
   WatchClustersResponseSchema,
@@ -10,10 +11,12 @@ import type {
 import { type ClusterOverview, type FleetCluster, type NodeOverview, newestFirst } from '../operations/fleet/fleet.ts';
 import { isUnderWay } from '../operations/operations.ts';
 import { type Cell, progressTable } from '../operations/status/progress-table.ts';
-import { orAborted } from './aborted.ts';
-import { clusterMessage, detailedCluster, detailedMessage, operationMessage } from './messages.ts';
+import { abortedOperations, orAborted } from './aborted.ts';
+import { clusterMessage, detailedCluster, detailedMessage, operationMessage, type Surroundings } from './messages.ts';
+import { type Related, relatedTo } from './related.ts';
 
 const OPERATION_POLL_MS = 200;
+const RELATED_POLL_MS = 1_000;
 const CLUSTER_POLL_MS = 500;
 const HEARTBEAT_MS = 10_000;
 
@@ -32,12 +35,15 @@ export async function* watchOperation(
   name: string,
   watcher: Watcher,
 ): AsyncIterable<MessageInitShape<typeof WatchOperationResponseSchema>> {
-  const states = changes(
-    () => Promise.all([orAborted(cluster, name, cluster.peek(name)), cluster.stop(), cluster.nodes()]),
-    OPERATION_POLL_MS,
-    watcher,
-  );
-  for await (const state of states) {
+  let last: { readonly at: number; readonly related: Related } | undefined;
+  async function read(): Promise<[TalosOperation, Surroundings]> {
+    const operation = await orAborted(cluster, name, cluster.peek(name));
+    const at = watcher.clock.monotonic();
+    if (last === undefined || at - last.at >= RELATED_POLL_MS)
+      last = { at, related: await relatedTo(cluster, operation) };
+    return [operation, [await cluster.stop(), await cluster.nodes(), last.related]];
+  }
+  for await (const state of changes(read, OPERATION_POLL_MS, watcher)) {
     yield state === undefined ? {} : { operation: await detailedMessage(cluster, ...state) };
   }
 }
@@ -51,16 +57,21 @@ export async function* watchCluster(
     CLUSTER_POLL_MS,
     watcher,
   );
+  let listed: { readonly names: string; readonly aborted: Operation[] } | undefined;
   for await (const state of states) {
     if (state === undefined) {
       yield {};
       continue;
     }
     const [overview, nodes, operations, stop] = state;
+    // The audit trail is long, and only an operation that goes can add an abort to it.
+    const names = operations.map(({ metadata }) => metadata.name).join();
+    if (listed?.names !== names) listed = { names, aborted: await abortedOperations(cluster, operations) };
     yield {
       cluster: detailedCluster(overview, cluster.selection),
       nodes: withActivity(nodes, operations),
       operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)),
+      aborted: listed.aborted,
     };
   }
 }

@@ -119,7 +119,9 @@ export const RotationPolicyStatus = z.object({
   lastRun: Time.optional().describe(
     'The latest completed rotation, on any cluster, of a kind that this policy schedules.',
   ),
-  nextRun: Time.optional().describe('The earliest `nextRun` of any cluster.'),
+  nextRun: Time.optional().describe(
+    'The earliest `nextRun` of any cluster. Absent while the policy is suspended or invalid.',
+  ),
   clusters: z.array(PolicyClusterStatus).describe('The selected clusters, by name.'),
   conditions: Conditions.describe('`Ready`, `UpToDate` and `BundleBackupStale`.'),
 });

@@ -504,7 +504,7 @@ spec:
                   type: string
                   format: date-time
                 nextRun:
-                  description: The earliest `nextRun` of any cluster.
+                  description: The earliest `nextRun` of any cluster. Absent while the policy is suspended or invalid.
                   type: string
                   format: date-time
                 clusters:

@@ -1,7 +1,9 @@
 import type { PolicyClusterStatus, RotationPolicy } from '../../../api/v1alpha1/resources/index.ts';
+import { nextRunOf } from '../../policy/summary.ts';
 import { textTable } from '../text-table.ts';
 
-type Shown = Pick<RotationPolicy, 'status'> & { readonly metadata: { readonly name: string } };
+type Shown = Pick<RotationPolicy, 'status'> &
+  Partial<Pick<RotationPolicy, 'spec'>> & { readonly metadata: { readonly name: string } };
 
 /** The policies of one namespace, for a terminal. */
 export function statusText(namespace: string, policies: readonly Shown[]): string {
@@ -9,7 +11,8 @@ export function statusText(namespace: string, policies: readonly Shown[]): strin
   return policies.map((policy) => policyText(namespace, policy)).join('\n\n');
 }
 
-function policyText(namespace: string, { metadata, status }: Shown): string {
+function policyText(namespace: string, policy: Shown): string {
+  const { metadata, status } = policy;
   if (status === undefined)
     return `${metadata.name}: no status yet. Check that a controller is running and watches namespace ${namespace}.`;
   const notable = status.conditions.filter(
@@ -19,7 +22,7 @@ function policyText(namespace: string, { metadata, status }: Shown): string {
     each.name,
     String(each.revision),
     each.state,
-    each.nextRun?.replace(/\.\d+/, '') ?? '-',
+    nextRunOf(policy, each)?.replace(/\.\d+/, '') ?? '-',
     each.message,
   ]);
   return [

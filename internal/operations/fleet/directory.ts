@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import type { Remedy } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
+import { isBlocked } from '../../rotation/queue.ts';
 import { commandsOf } from '../../store/command-line.ts';
 import { abortability } from '../abortability.ts';
 import { createClusterView } from '../cluster-view.ts';
@@ -77,6 +78,10 @@ export function createDirectoryFleet(
       namespace: '',
       name,
       ...found,
+      // The reading may be older than the start of a process.
+      findings: found.findings.filter(
+        ({ kind, operation }) => stop || kind !== 'Unfinished' || operation === undefined,
+      ),
       ...(isOld && { checkedAt: undefined }),
       materials: await readMaterials(store),
       activeOperation: activeOperationOf(operations, stop),
@@ -106,8 +111,9 @@ export function createDirectoryFleet(
     stored: async (operation) => operation,
     async peek(wanted) {
       const operation = await findOperation(store, wanted);
-      // Only an assessment updates the outcomes of a completed operation's workloads.
-      if (operation.status.phase === 'Completed') latestSurvey(OVERVIEW_MAX_AGE_MS);
+      // Only an assessment updates the outcomes of workloads, or finds a node down at a hand-off that nothing runs.
+      if (operation.status.phase === 'Completed' || operation.status.stage === 'AwaitingCredentials')
+        latestSurvey(OVERVIEW_MAX_AGE_MS);
       return operation;
     },
     approve: () =>
@@ -143,7 +149,7 @@ async function takeSurvey(
   commands: (remedy: Remedy) => string[],
 ): Promise<Survey> {
   const checkedAt = new Date(ports.clock.now()).toISOString();
-  const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown' }));
+  const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown', unreachable: false }));
   try {
     using view = createClusterView(ports);
     const { machines, drift, incomplete, operation, findings, next: step } = await clusterStatus({ ...ports, view });
@@ -153,6 +159,7 @@ async function takeSurvey(
       address,
       talosVersion: version ?? '',
       problem: problem ?? (node === 'Ready' ? '' : node),
+      unreachable: problem?.startsWith('unreachable: ') === true,
     }));
     // Count unready nodes only outside an operation, which restarts nodes and itself reports those that stay down.
     const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;
@@ -161,11 +168,18 @@ async function takeSurvey(
       description: each.description,
       commands: commands(each),
     });
-    const next = step && {
-      ...shown(step),
-      choices: step.choices?.map((each) => ({ label: each.label, ...shown(each) })),
-    };
-    const stopped = (await stop()) && (await operationUnderWay(ports.store));
+    const underWay = await operationUnderWay(ports.store);
+    // The pages have their own buttons to resume an operation and to complete its hand-off.
+    const isAboutIt = underWay !== undefined && step?.operation === underWay.metadata.name && !isBlocked(underWay);
+    const onlyContinues = isAboutIt && step.action === 'run';
+    const next =
+      step === undefined || onlyContinues
+        ? undefined
+        : {
+            ...shown(step),
+            choices: step.choices?.map((each) => ({ label: each.label, ...shown(each) })),
+          };
+    const stopped = (await stop()) && underWay;
     const pastReturn = stopped && !(await abortability(stopped, view)).abandonable ? stopped.metadata.name : undefined;
     return { checkedAt, drift, findings, next, problem, pastReturn, nodes: nodes.length > 0 ? nodes : lastKnown };
   } catch (error) {

@@ -65,6 +65,8 @@ export interface FleetCluster extends ClusterRef {
   start(create: () => Promise<TalosOperation>): Promise<TalosOperation>;
   /** Ensures that an unfinished operation is running. */
   resume(name: string): Promise<void>;
+  /** Whether a RotationPolicy of this name exists beside the cluster, in Kubernetes. */
+  hasPolicy?(name: string): boolean;
   approve(policy: string, revision: number, user: string): Promise<void>;
 }
 
@@ -98,6 +100,10 @@ export interface PendingApproval {
   readonly revision: number;
   readonly message: string;
   readonly approvesAt: string | undefined;
+  /** Why it cannot be approved now, and what to do. Empty if it can. */
+  readonly refusal: string;
+  /** How to approve it anyway, if only the Standby's report is missing. */
+  readonly force?: { readonly description: string; readonly commands: string[] } | undefined;
 }
 
 /** The summary of one RotationPolicy for the UI. proto/ichor/v1/policy.proto describes the fields. */
@@ -126,6 +132,7 @@ export interface NodeOverview {
   readonly address: string;
   readonly talosVersion: string;
   readonly problem: string;
+  readonly unreachable: boolean;
 }
 
 export function activeOperationOf(

@@ -72,11 +72,13 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
         .sort(byName);
     },
     async policies(namespace) {
-      await policies.synced;
+      await Promise.all([policies.synced, clusters.synced]);
       return policies
         .list()
         .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
-        .map(policyOverview)
+        .map((policy) =>
+          policyOverview(policy, (name) => clusters.get({ namespace: policy.metadata.namespace, name }) !== undefined),
+        )
         .sort(byName);
     },
     async open({ namespace, cluster: name }) {
@@ -139,6 +141,7 @@ function openCluster(
     stop: async () => undefined,
     start: (create) => create(),
     resume: () => Promise.resolve(),
+    hasPolicy: (policy) => policies.get({ namespace, name: policy }) !== undefined,
     async approve(policy, revision, user) {
       const at = { namespace, name: policy };
       if (pendingApproval(await getPolicy(management.client, at))?.name !== name) {
@@ -205,6 +208,7 @@ function nodeOf({ spec, status }: TalosMachine): NodeOverview {
     address,
     talosVersion,
     problem: status ? nodeProblem(status.conditions) : 'Not checked yet',
+    unreachable: (status?.conditions ?? []).some((each) => each.status === 'False' && each.reason === 'Unreachable'),
   };
 }
 

@@ -6,13 +6,22 @@ import {
   type RotationPolicy,
   type RotationPolicySpec,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { lastRunOf } from '../../policy/summary.ts';
-import { pendingApproval } from '../policy/approve.ts';
+import { lastRunOf, nextRunOf } from '../../policy/summary.ts';
+import { approvalRefusal, forceWarning, pendingApproval } from '../policy/approve.ts';
 import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.ts';
 
-export function policyOverview(policy: RotationPolicy): PolicyOverview {
+const MISSING_CLUSTER =
+  'Correct or remove the name in `spec.clusters`, or add that cluster with `ichor cluster register`.';
+
+export function policyOverview(policy: RotationPolicy, hasCluster: (name: string) => boolean): PolicyOverview {
   const { metadata, spec, status } = policy;
-  const problem = problemOf(policy);
+  const missing = (spec.clusters.names ?? []).filter((name) => !hasCluster(name));
+  const lacking = missing.length > 0 && {
+    reason: 'ClusterNotFound',
+    message: `spec.clusters names a TalosCluster that does not exist: ${missing.join(', ')}`,
+  };
+  const problem = problemOf(policy) ?? (lacking || undefined);
+  const isLacking = lacking && (problem === lacking || problem?.reason === 'NoClusters');
   return {
     namespace: metadata.namespace,
     name: metadata.name,
@@ -22,13 +31,13 @@ export function policyOverview(policy: RotationPolicy): PolicyOverview {
     observed: status?.observedGeneration === metadata.generation,
     problemReason: problem?.reason ?? '',
     problem: problem?.message ?? '',
-    advice: POLICY_REASONS[problem?.reason as PolicyReason] ?? '',
+    advice: isLacking ? MISSING_CLUSTER : (POLICY_REASONS[problem?.reason as PolicyReason] ?? ''),
     activationPolicy: spec.etcdEncryption?.deterministic?.activationPolicy ?? '',
     clusters: (status?.clusters ?? []).map((entry) => ({
       ...{ name: entry.name, state: entry.state, reason: entry.reason, message: entry.message, pair: entry.pair },
       operation: entry.current?.state === 'Claimed' ? '' : (entry.current?.operation ?? ''),
       lastRunAt: lastRunOf(spec, [entry]),
-      nextRunAt: entry.nextRun,
+      nextRunAt: nextRunOf(policy, entry),
       pendingApproval: approvalOn(policy, entry),
     })),
   };
@@ -60,7 +69,18 @@ function problemOf({ status }: RotationPolicy): { reason: string; message: strin
 function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): PendingApproval | undefined {
   const { pair, message, current } = entry;
   if (pair === undefined || entry !== pendingApproval(policy)) return undefined;
-  return { name: policy.metadata.name, revision: pair.revision, message, approvesAt: current?.approveAt };
+  const { namespace, name } = policy.metadata;
+  const { revision, checkValue } = pair;
+  const pending = { name, revision, message, approvesAt: policy.spec.suspend ? undefined : current?.approveAt };
+  const firm = approvalRefusal(policy, { force: true });
+  if (firm !== undefined) return { ...pending, refusal: `${firm.message}. ${firm.advice}` };
+  const refusal = approvalRefusal(policy, {});
+  if (refusal === undefined) return { ...pending, refusal: '' };
+  const force = {
+    description: `If you cannot wait, confirm on the Standby that it is Prepared with key check value ${checkValue}, and approve from the CLI. ${forceWarning(pair)}`,
+    commands: [`ichor policy approve ${name} -n ${namespace} --revision ${revision} --force`],
+  };
+  return { ...pending, refusal: `${refusal.message}. Wait for its report.`, force };
 }
 
 export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pairRole' | 'pendingApprovals' | 'policyProblems'>;
@@ -83,7 +103,7 @@ export function findingsByCluster(policies: readonly RotationPolicy[]): Map<stri
       const own = entry.state === 'Blocked' ? entry : undefined;
       const problem = ready?.reason === 'InvalidPolicy' ? ready : own;
       findings.set(key, {
-        nextRunAt: [nextRunAt, entry.nextRun].sort()[0],
+        nextRunAt: [nextRunAt, nextRunOf(policy, entry)].sort()[0],
         ...(pairRole && { pairRole }),
         pendingApprovals: approval ? [...pendingApprovals, approval] : pendingApprovals,
         policyProblems: problem

@@ -58,6 +58,17 @@ export function approveRevision(
   });
 }
 
+/** Why the pending key revision may not be approved. `undefined` if it may. */
+export function approvalRefusal(policy: RotationPolicy, approval: Approval): OperationError | undefined {
+  try {
+    checkApproval(policy, approval);
+    return undefined;
+  } catch (error) {
+    if (error instanceof OperationError) return error;
+    throw error;
+  }
+}
+
 /** Checks that the pending key revision may be approved, and returns its cluster's status. Errors: `refused`. */
 export function checkApproval(policy: RotationPolicy, { revision, force }: Approval): PolicyClusterStatus {
   const pending = pendingApproval(policy);
@@ -67,11 +78,7 @@ export function checkApproval(policy: RotationPolicy, { revision, force }: Appro
     throw new OperationError('refused', `revision ${pair.revision} is pending, not ${revision}`);
   }
   if (pending.state === 'Blocked' || pending.reason === 'InvalidPolicy') {
-    throw new OperationError(
-      'refused',
-      `${pending.reason}: ${pending.message}`,
-      'Fix this first. Nothing was changed.',
-    );
+    throw new OperationError('refused', `${pending.reason}: ${pending.message}`, 'Fix this first.');
   }
   if (policy.spec.suspend)
     throw new OperationError('refused', 'the policy is suspended', 'Set spec.suspend to false first.');
@@ -85,7 +92,7 @@ export function checkApproval(policy: RotationPolicy, { revision, force }: Appro
   return pending;
 }
 
-function forceWarning({ revision, replacesLeakedKey }: PairStatus): string {
+export function forceWarning({ revision, replacesLeakedKey }: PairStatus): string {
   const choice = replacesLeakedKey ? 'The leaked key stays in use until you approve. ' : '';
   return `${choice}With --force and a Standby that lacks the key, a failover loses every encrypted object, including all Secrets, until the Standby has loaded revision ${revision}.`;
 }

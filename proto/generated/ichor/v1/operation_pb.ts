@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/operation.proto.
  */
 export const file_ichor_v1_operation: GenFile = /*@__PURE__*/
-  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIugICglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkSIAoGcmVzdWx0GB4gASgLMhAuaWNob3IudjEuUmVzdWx0EiIKCHJlbWVkaWVzGB8gAygLMhAuaWNob3IudjEuUmVtZWR5EhUKDWhhbmRvZmZfdG9rZW4YICABKAkSHAoUc3RhbGVfd29ya2xvYWRfc3RlcHMYISADKAkSLwoTc3RlcHNfYmVmb3JlX3N3aXRjaBgiIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEigKCXdvcmtsb2FkcxgjIAMoCzIVLmljaG9yLnYxLldvcmtsb2FkUm93EhYKDndvcmtsb2FkX2NvdW50GCQgASgFEh4KFmZhaWxpbmdfd29ya2xvYWRfY291bnQYJSABKAUSFwoPYXdhaXRzX291dGNvbWVzGCYgASgIEgwKBGxhdGUYJyABKAgSFAoMaGlzdG9yeV9mdWxsGCggASgIEhYKDnN0YXR1c19jb21tYW5kGCkgASgJIqEBCgdBYm9ydGVkEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB21lc3NhZ2UYAiABKAkSEQoJZGlzY2FyZGVkGAMgAygJEhAKCHJlcGxhY2VkGAQgAygJEg4KBmxlYWtlZBgFIAMoCRImCgpuZXh0X3N0ZXBzGAYgAygLMhIuaWNob3IudjEuTmV4dFN0ZXAiSgoRT3BlcmF0aW9uUmVzb3VyY2USJwoKY29uZGl0aW9ucxgBIAMoCzITLmljaG9yLnYxLkNvbmRpdGlvbhIMCgR5YW1sGAIgASgJIoQBCglDb25kaXRpb24SDAoEdHlwZRgBIAEoCRIOCgZzdGF0dXMYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSOAoUbGFzdF90cmFuc2l0aW9uX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIrYBCgtXb3JrbG9hZFJvdxIMCgRuYW1lGAEgASgJEg4KBmFjdGlvbhgCIAEoCRIUCgxsZWZ0X2JlY2F1c2UYAyABKAkSDwoHb3V0Y29tZRgEIAEoCRIOCgZyZWFzb24YBSABKAkSDwoHZmFpbGluZxgGIAEoCBIPCgdjb21tYW5kGAcgASgJEgwKBG5vdGUYCCABKAkSDwoHcGVuZGluZxgJIAEoCBIRCglkaXNtaXNzZWQYCiABKAgiLwoGUmVtZWR5EhMKC2Rlc2NyaXB0aW9uGAEgASgJEhAKCGNvbW1hbmRzGAIgAygJIooBCgZSZXN1bHQSIgoHc2VjcmV0cxgBIAMoCzIRLmljaG9yLnYxLlZlcmRpY3QSJgoKbmV4dF9zdGVwcxgCIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEhQKDGxlZnRfdG9fdXNlchgDIAMoCRIMCgRnYXBzGAQgAygJEhAKCGhlYWRsaW5lGAUgASgJIjYKB1ZlcmRpY3QSDgoGdGFyZ2V0GAEgASgJEg4KBnJlc3VsdBgCIAEoCRILCgNob3cYAyABKAkiYwoITmV4dFN0ZXASDAoEdGV4dBgBIAEoCRIPCgdjb21tYW5kGAIgASgJEhEKCXdvcmtsb2FkcxgDIAMoCRIWCg53b3JrbG9hZF9jb3VudBgEIAEoBRINCgV0b3BpYxgFIAEoCSKFAQoGQ2xpZW50EgwKBG5hbWUYASABKAkSCwoDYXBpGAIgASgJEhIKCmNyZWRlbnRpYWwYAyABKAkSDQoFc3RhdGUYBCABKAkSLQoJbGFzdF9zZWVuGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZ3YWl2ZWQYBiABKAgiQAoFU3RhZ2USDAoEbmFtZRgBIAEoCRINCgVzdGF0ZRgCIAEoCRIaChJwb2ludF9vZl9ub19yZXR1cm4YAyABKAgiOQoMTm9kZVByb2dyZXNzEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRINCgVjZWxscxgDIAMoCSIzCg9SZXdyaXRlUHJvZ3Jlc3MSEQoJcmV3cml0dGVuGAEgASgFEg0KBXRvdGFsGAIgASgFIk8KC1JlcGxhY2VtZW50Eg4KBnRhcmdldBgBIAEoCRIXCg9vbGRfZmluZ2VycHJpbnQYAiABKAkSFwoPbmV3X2ZpbmdlcnByaW50GAMgASgJImgKDEhpc3RvcnlFbnRyeRIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVzdGFnZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDwoHbWVzc2FnZRgEIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp]);
+  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxItcJCglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkSIAoGcmVzdWx0GB4gASgLMhAuaWNob3IudjEuUmVzdWx0EiIKCHJlbWVkaWVzGB8gAygLMhAuaWNob3IudjEuUmVtZWR5EhUKDWhhbmRvZmZfdG9rZW4YICABKAkSHAoUc3RhbGVfd29ya2xvYWRfc3RlcHMYISADKAkSLwoTc3RlcHNfYmVmb3JlX3N3aXRjaBgiIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEigKCXdvcmtsb2FkcxgjIAMoCzIVLmljaG9yLnYxLldvcmtsb2FkUm93EhYKDndvcmtsb2FkX2NvdW50GCQgASgFEh4KFmZhaWxpbmdfd29ya2xvYWRfY291bnQYJSABKAUSFwoPYXdhaXRzX291dGNvbWVzGCYgASgIEgwKBGxhdGUYJyABKAgSFAoMaGlzdG9yeV9mdWxsGCggASgIEhYKDnN0YXR1c19jb21tYW5kGCkgASgJEhUKDWFib3J0X3dhcm5pbmcYKiABKAkSGAoQaGFuZG9mZl9jb21wbGV0ZRgrIAEoCBIVCg1uZXdlcl9oYW5kb2ZmGCwgASgJEhMKC3JlcGxhY2VkX2J5GC0gASgJEhAKCHJlcGxhY2VzGC4gASgJIrYBCgdBYm9ydGVkEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB21lc3NhZ2UYAiABKAkSEQoJZGlzY2FyZGVkGAMgAygJEhAKCHJlcGxhY2VkGAQgAygJEg4KBmxlYWtlZBgFIAMoCRImCgpuZXh0X3N0ZXBzGAYgAygLMhIuaWNob3IudjEuTmV4dFN0ZXASEwoLcmVwbGFjZWRfYnkYByABKAkiSgoRT3BlcmF0aW9uUmVzb3VyY2USJwoKY29uZGl0aW9ucxgBIAMoCzITLmljaG9yLnYxLkNvbmRpdGlvbhIMCgR5YW1sGAIgASgJIoQBCglDb25kaXRpb24SDAoEdHlwZRgBIAEoCRIOCgZzdGF0dXMYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSOAoUbGFzdF90cmFuc2l0aW9uX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIrYBCgtXb3JrbG9hZFJvdxIMCgRuYW1lGAEgASgJEg4KBmFjdGlvbhgCIAEoCRIUCgxsZWZ0X2JlY2F1c2UYAyABKAkSDwoHb3V0Y29tZRgEIAEoCRIOCgZyZWFzb24YBSABKAkSDwoHZmFpbGluZxgGIAEoCBIPCgdjb21tYW5kGAcgASgJEgwKBG5vdGUYCCABKAkSDwoHcGVuZGluZxgJIAEoCBIRCglkaXNtaXNzZWQYCiABKAgiLwoGUmVtZWR5EhMKC2Rlc2NyaXB0aW9uGAEgASgJEhAKCGNvbW1hbmRzGAIgAygJIooBCgZSZXN1bHQSIgoHc2VjcmV0cxgBIAMoCzIRLmljaG9yLnYxLlZlcmRpY3QSJgoKbmV4dF9zdGVwcxgCIAMoCzISLmljaG9yLnYxLk5leHRTdGVwEhQKDGxlZnRfdG9fdXNlchgDIAMoCRIMCgRnYXBzGAQgAygJEhAKCGhlYWRsaW5lGAUgASgJIjYKB1ZlcmRpY3QSDgoGdGFyZ2V0GAEgASgJEg4KBnJlc3VsdBgCIAEoCRILCgNob3cYAyABKAkiYwoITmV4dFN0ZXASDAoEdGV4dBgBIAEoCRIPCgdjb21tYW5kGAIgASgJEhEKCXdvcmtsb2FkcxgDIAMoCRIWCg53b3JrbG9hZF9jb3VudBgEIAEoBRINCgV0b3BpYxgFIAEoCSKFAQoGQ2xpZW50EgwKBG5hbWUYASABKAkSCwoDYXBpGAIgASgJEhIKCmNyZWRlbnRpYWwYAyABKAkSDQoFc3RhdGUYBCABKAkSLQoJbGFzdF9zZWVuGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZ3YWl2ZWQYBiABKAgiQAoFU3RhZ2USDAoEbmFtZRgBIAEoCRINCgVzdGF0ZRgCIAEoCRIaChJwb2ludF9vZl9ub19yZXR1cm4YAyABKAgiOQoMTm9kZVByb2dyZXNzEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRINCgVjZWxscxgDIAMoCSIzCg9SZXdyaXRlUHJvZ3Jlc3MSEQoJcmV3cml0dGVuGAEgASgFEg0KBXRvdGFsGAIgASgFIk8KC1JlcGxhY2VtZW50Eg4KBnRhcmdldBgBIAEoCRIXCg9vbGRfZmluZ2VycHJpbnQYAiABKAkSFwoPbmV3X2ZpbmdlcnByaW50GAMgASgJImgKDEhpc3RvcnlFbnRyeRIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVzdGFnZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDwoHbWVzc2FnZRgEIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
  * Targets, stages and reasons have the same values as in the TalosOperation resource.
@@ -248,7 +248,7 @@ export type Operation = Message<"ichor.v1.Operation"> & {
   awaitsOutcomes: boolean;
 
   /**
-   * Whether the current wait has lasted longer than it should. `message` then has its cause.
+   * Whether the current wait has lasted longer than it should, or a node is down at the hand-off. `message` then has its cause.
    *
    * @generated from field: bool late = 39;
    */
@@ -267,6 +267,41 @@ export type Operation = Message<"ichor.v1.Operation"> & {
    * @generated from field: string status_command = 41;
    */
   statusCommand: string;
+
+  /**
+   * What an abort costs the clients that have switched to the new credentials. Show it before DeleteOperation.
+   *
+   * @generated from field: string abort_warning = 42;
+   */
+  abortWarning: string;
+
+  /**
+   * Whether the hand-off is complete, although the stage is still AwaitingCredentials.
+   *
+   * @generated from field: bool handoff_complete = 43;
+   */
+  handoffComplete: boolean;
+
+  /**
+   * For a completed operation: the one that is replacing its credentials. GetCredentials is then refused. Empty in lists.
+   *
+   * @generated from field: string newer_handoff = 44;
+   */
+  newerHandoff: string;
+
+  /**
+   * The leak response that aborts or hurries this operation. Empty in lists.
+   *
+   * @generated from field: string replaced_by = 45;
+   */
+  replacedBy: string;
+
+  /**
+   * For a leak response: the operation that it aborts or hurries, or has aborted. Empty in lists.
+   *
+   * @generated from field: string replaces = 46;
+   */
+  replaces: string;
 };
 
 /**
@@ -309,7 +344,7 @@ export type Aborted = Message<"ichor.v1.Aborted"> & {
   replaced: string[];
 
   /**
-   * The targets whose leaked values are still in the bundle.
+   * The targets whose leaked values are still in the bundle, unless a leak response is replacing them.
    *
    * @generated from field: repeated string leaked = 5;
    */
@@ -319,6 +354,13 @@ export type Aborted = Message<"ichor.v1.Aborted"> & {
    * @generated from field: repeated ichor.v1.NextStep next_steps = 6;
    */
   nextSteps: NextStep[];
+
+  /**
+   * The leak response that took its place, if any.
+   *
+   * @generated from field: string replaced_by = 7;
+   */
+  replacedBy: string;
 };
 
 /**
@@ -705,6 +747,7 @@ export type NodeProgress = Message<"ichor.v1.NodeProgress"> & {
   /**
    * One for each of Operation.node_stages: `pending`, `applied`, `draining`, `rebooting`, `done`, `unaffected`,
    * or, for the node that holds up the operation, `late`, `unreachable` or `blocked`.
+   * An abort has `reverting` for a change that it has yet to roll back, and `reverted`.
    *
    * @generated from field: repeated string cells = 3;
    */
