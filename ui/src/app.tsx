@@ -3,7 +3,7 @@ import { Button, Link, RouterProvider } from 'react-aria-components';
 import type { GetSessionResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { api, isRefusal } from './api/client.ts';
 import { usePoll } from './api/hooks.ts';
-import { setToken, useToken } from './api/token.ts';
+import { signOut, useToken } from './api/token.ts';
 import { ClusterPage } from './clusters/cluster-page.tsx';
 import { ClustersPage } from './clusters/clusters-page.tsx';
 import { Empty, Page } from './components/layout.tsx';
@@ -49,7 +49,7 @@ function SignedIn(): ReactNode {
           <Loaded remote={session}>{() => null}</Loaded>
           {error !== undefined && (
             <p>
-              <Button className="button" onPress={() => setToken(null)}>
+              <Button className="button" onPress={signOut}>
                 Back to sign-in
               </Button>
             </p>
@@ -111,7 +111,7 @@ function Shell({ session, children }: { session?: GetSessionResponse | undefined
         <span className="user">{session?.user}</span>
         <ThemeButton />
         {session?.store === 'kubernetes' && (
-          <Button className="button" onPress={() => setToken(null)}>
+          <Button className="button" onPress={signOut}>
             Sign out
           </Button>
         )}

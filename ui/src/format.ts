@@ -3,10 +3,15 @@ import { type Timestamp, timestampMs } from '@bufbuild/protobuf/wkt';
 export const DAY_MS = 86_400_000;
 
 const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' });
 const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
 
 export function dateTime(time: Timestamp | undefined): string {
   return time === undefined ? '' : DATE_TIME.format(timestampMs(time));
+}
+
+export function date(time: Timestamp | undefined): string {
+  return time === undefined ? '' : DATE.format(timestampMs(time));
 }
 
 export function timeOfDay(time: Timestamp | undefined): string {
@@ -41,6 +46,7 @@ export function roleTitle(role: string): string {
 
 /** Titles for the reason codes that read badly when split into words. The codes are stable and cannot be renamed. */
 const REASON_TITLES: Readonly<Record<string, string>> = {
+  ForeignOperation: 'Waiting for another operation',
   MachineUnknown: 'Node unreachable',
   KubernetesUnknown: 'Kubernetes API unreachable',
   ApiServerNotReady: 'API server not ready',

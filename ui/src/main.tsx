@@ -1,6 +1,6 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
-import { adoptLaunchToken } from './api/token.ts';
+import { adoptLaunchToken, shareToken } from './api/token.ts';
 import { App } from './app.tsx';
 import './styles/base.css';
 import './styles/components.css';
@@ -10,6 +10,7 @@ import './styles/policies.css';
 import './styles/workloads.css';
 
 adoptLaunchToken();
+shareToken();
 addEventListener('hashchange', adoptLaunchToken);
 
 const root = document.getElementById('root');

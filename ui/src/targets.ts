@@ -28,6 +28,11 @@ export function targetList({ targets }: { targets: string[] }): string {
   return targets.length === SECRETS.length ? 'All secrets' : targets.map(targetTitle).join(', ');
 }
 
+/** Whether the stage after the hand-off is the point of no return. */
+export function isFinalAfterHandoff(stages: readonly { name: string; pointOfNoReturn: boolean }[]): boolean {
+  return stages.some(({ name, pointOfNoReturn }) => name === 'Issuing' && pointOfNoReturn);
+}
+
 /** Whether a rotation through these stages replaces the operator's credentials. */
 export function hasHandoff(stages: readonly { name: string }[]): boolean {
   return stages.some(({ name }) => name === 'AwaitingCredentials');

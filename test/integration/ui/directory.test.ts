@@ -1,8 +1,6 @@
-import { exec, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { exec } from 'node:child_process';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, it } from 'vitest';
@@ -14,27 +12,7 @@ import { checkResource, finish, LAB, planAndStart } from '../../real/ui/journey.
 import { apiClient } from '../../support/api-client.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
-
-async function startUi(directory: string, ...options: string[]): Promise<AsyncDisposable & { url: string }> {
-  const child = spawn(
-    process.execPath,
-    [await builtIchor({ withUi: true }), 'ui', '--dir', directory, '--settle', '1s', ...options],
-    {
-      stdio: ['ignore', 'pipe', 'inherit'],
-      env: { ...process.env, USER: 'operator' },
-    },
-  );
-  const closed = once(child, 'close');
-  const [line] = await Promise.race([once(createInterface(child.stdout), 'line'), closed]);
-  expect(line).toMatch(/^Open http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
-  return {
-    url: line.slice('Open '.length),
-    async [Symbol.asyncDispose]() {
-      child.kill('SIGINT');
-      expect(await closed).toEqual([0, null]);
-    },
-  };
-}
+import { startUi } from './start-ui.ts';
 
 describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
   it('rotates a lab, across a restart of the server', { timeout: 600_000 }, async () => {

@@ -1,4 +1,4 @@
-import { ConnectError } from '@connectrpc/connect';
+import { Code, ConnectError } from '@connectrpc/connect';
 import { useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import { isRefusal } from './client.ts';
 
@@ -15,6 +15,9 @@ export interface Remote<T> {
 type Source<T> = (signal: AbortSignal) => AsyncIterable<T | undefined>;
 
 const RETRY_MS = 1_500;
+
+/** What is not found may be restored, or be created again under the same name. */
+const NOT_FOUND_RETRY_MS = 5_000;
 
 /**
  * A stream with no heartbeat for this long counts as lost, because a server whose node reboots closes no connection.
@@ -39,9 +42,10 @@ export function useStream<T>(source: Source<T>, againMs = 100): Remote<T> {
       } catch (cause) {
         if (unmounted.signal.aborted) return;
         const error = ConnectError.from(cause);
-        if (isRefusal(error)) return setRemote({ source, error });
-        setRemote((last) => ({ source, data: last.source === source ? last.data : undefined, error }));
-        waitMs = RETRY_MS;
+        const isRefused = isRefusal(error);
+        setRemote((last) => ({ source, data: last.source === source && !isRefused ? last.data : undefined, error }));
+        if (isRefused && error.code !== Code.NotFound) return;
+        waitMs = isRefused ? NOT_FOUND_RETRY_MS : RETRY_MS;
       }
       if (!unmounted.signal.aborted) timer = window.setTimeout(() => void open(), waitMs);
     }
@@ -89,6 +93,8 @@ export interface Action {
   readonly isPending: boolean;
   readonly error: ConnectError | undefined;
   run(work: () => Promise<unknown>): void;
+  /** Forgets the error. */
+  readonly clear: () => void;
 }
 
 /** The state of a call that the user starts. */
@@ -102,5 +108,6 @@ export function useAction(): Action {
       .catch((cause: unknown) => setError(ConnectError.from(cause)))
       .finally(() => setPending(false));
   }
-  return { isPending, error, run };
+  const clear = useCallback(() => setError(undefined), []);
+  return { isPending, error, run, clear };
 }

@@ -1,7 +1,41 @@
 import { useSyncExternalStore } from 'react';
 
-// The token is kept per tab and sent as a header. With no cookie, another site cannot make a call as the user.
+// The token is kept per tab and sent as a header. With no cookie, another site cannot make a call as the user. A new
+// tab gets it from an open tab of the same origin, so it is stored nowhere that outlasts the tabs.
 const KEY = 'ichor.token';
+
+type TabMessage = { readonly kind: 'ask' } | { readonly kind: 'offer' | 'sign-out'; readonly token: string };
+
+let tabs: BroadcastChannel | undefined;
+
+function tell(message: TabMessage): void {
+  tabs?.postMessage(message);
+}
+
+/** Asks the other tabs for their token if this one has none, and answers them from now on. */
+export function shareToken(): void {
+  let isAsking = readToken() === null;
+  tabs = new BroadcastChannel(KEY);
+  tabs.addEventListener('message', ({ data }: MessageEvent<TabMessage>) => {
+    const token = readToken();
+    if (data.kind === 'ask') {
+      if (token !== null) tell({ kind: 'offer', token });
+    } else if (data.kind === 'sign-out') {
+      if (data.token === token) setToken(null);
+    } else if (isAsking) {
+      isAsking = false;
+      if (token === null) setToken(data.token);
+    }
+  });
+  if (isAsking) tell({ kind: 'ask' });
+}
+
+/** Signs out every tab that has this tab's token. */
+export function signOut(): void {
+  const token = readToken();
+  if (token !== null) tell({ kind: 'sign-out', token });
+  setToken(null);
+}
 
 export function readToken(): string | null {
   return sessionStorage.getItem(KEY);

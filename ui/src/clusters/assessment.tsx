@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
-import type { ClusterRef } from '../api/client.ts';
+import type { ClusterRef, OperationRef } from '../api/client.ts';
 import { Commands, Remedies } from '../components/command.tsx';
 import { Lines, Notice } from '../components/feedback.tsx';
 import { operationPath } from '../routes.ts';
@@ -11,7 +11,8 @@ const MOST_LINES = 10;
 
 /** Shows a notice for each of the cluster's problems, followed by the recommended next step. */
 export function Assessment({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
-  const { next, choices } = cluster;
+  const { next, choices, activeOperation: active } = cluster;
+  const isHalted = active !== undefined && (active.state === 'Stopped' || (active.state === 'Paused' && !next));
   return (
     <>
       {causesOf(cluster).map(({ tone, title, messages, details, operations }) => (
@@ -30,9 +31,10 @@ export function Assessment({ cluster, target }: { cluster: Cluster; target: Clus
           )}
         </Notice>
       ))}
-      {next !== undefined && (
+      {(next !== undefined || isHalted) && (
         <Notice tone="info" title="Next step">
-          <Remedies remedies={[next]} />
+          {next && <Remedies remedies={[next]} />}
+          {isHalted && <ResumeStep target={{ ...target, name: active.name }} />}
           {choices.length > 0 && (
             // The choices are shown side by side and not numbered, because none of them is the default.
             <ul className="choices">
@@ -48,6 +50,15 @@ export function Assessment({ cluster, target }: { cluster: Cluster; target: Clus
         </Notice>
       )}
     </>
+  );
+}
+
+/** The button is on the operation's page, which says what resuming it will do. */
+function ResumeStep({ target }: { target: OperationRef }): ReactNode {
+  return (
+    <p>
+      <Link href={operationPath(target)}>Resume operation {target.name}</Link> from its page.
+    </p>
   );
 }
 

@@ -22,11 +22,15 @@ import { isInvalid } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Timeline } from './timeline.tsx';
 
+function newestFirst(a: Operation, b: Operation): number {
+  return Number((b.createdAt?.seconds ?? 0n) - (a.createdAt?.seconds ?? 0n));
+}
+
 export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   const watch = useCallback(
     async function* (signal: AbortSignal) {
-      for await (const { cluster, nodes, operations } of api.watchCluster(target, { signal }))
-        yield cluster && { cluster, nodes, operations };
+      for await (const { cluster, nodes, operations, aborted } of api.watchCluster(target, { signal }))
+        yield cluster && { cluster, nodes, operations: [...operations, ...aborted].sort(newestFirst) };
     },
     [target],
   );

@@ -32,7 +32,12 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
     <Page title="Clusters" subtitle="The age and expiry of every secret" actions={hasNamespaces && filters}>
       <LoadedList remote={remote} namespace={namespace} label="clusters">
         {(clusters) => (
-          <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} isOffline={remote.error !== undefined} />
+          <Fleet
+            namespace={namespace}
+            clusters={clusters}
+            filter={filter.trim().toLowerCase()}
+            isOffline={remote.error !== undefined}
+          />
         )}
       </LoadedList>
     </Page>
@@ -40,18 +45,21 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
 }
 
 function Fleet({
+  namespace,
   clusters,
   filter,
   isOffline,
 }: {
+  namespace: string;
   clusters: readonly Cluster[];
   filter: string;
   isOffline: boolean;
 }): ReactNode {
   if (clusters.length === 0)
     return (
-      <Empty title="No clusters">
-        Add one with <code>ichor cluster register --dir DIRECTORY -n NAMESPACE</code>.
+      <Empty title={`No clusters${namespace && ` in namespace ${namespace}`}`}>
+        {namespace ? 'Check the namespace above, or add a cluster' : 'Add one'} with{' '}
+        <code>ichor cluster register --dir DIRECTORY -n {namespace || 'NAMESPACE'}</code>.
       </Empty>
     );
   const now = Date.now();
@@ -59,7 +67,7 @@ function Fleet({
   const rank = (cluster: Cluster): number =>
     2 * Number(cluster.activeOperation !== undefined) + Number(urgent.has(cluster));
   const matching = clusters
-    .filter(({ namespace, name }) => `${namespace}/${name}`.includes(filter))
+    .filter((each) => `${each.namespace}/${each.name}`.includes(filter))
     .sort((a, b) => rank(b) - rank(a));
   const total = (test: (cluster: Cluster) => unknown): string => clusters.filter(test).length.toLocaleString('en');
   return (

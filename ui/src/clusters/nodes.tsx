@@ -22,7 +22,10 @@ export function Nodes({ nodes, cluster }: { nodes: readonly Node[]; cluster: Clu
   const isAbove = (problem: string): boolean =>
     problem !== '' && !(problem in STATES) && errors.some((text) => text.includes(problem) || problem.includes(text));
   const rows = nodes
-    .map((node) => (isAbove(node.problem) ? { ...node, problem: 'Unknown' } : node))
+    .map((node) => {
+      const isExplained = node.problem === 'Unknown' || isAbove(node.problem);
+      return isExplained ? { ...node, problem: node.unreachable ? 'Unreachable' : 'Unknown' } : node;
+    })
     .sort((a, b) => Number(b.problem !== '') - Number(a.problem !== ''));
   const affected = new Map<string, number>();
   for (const { problem } of rows) {
@@ -53,7 +56,7 @@ export function Nodes({ nodes, cluster }: { nodes: readonly Node[]; cluster: Clu
               </tr>
             </thead>
             <tbody>
-              {page.map(({ name, role, address, talosVersion, problem }) => (
+              {page.map(({ name, role, address, talosVersion, problem, unreachable }) => (
                 <tr key={name}>
                   <th scope="row">
                     <Breakable text={name} />
@@ -64,7 +67,7 @@ export function Nodes({ nodes, cluster }: { nodes: readonly Node[]; cluster: Clu
                   </td>
                   <td className="wide">{talosVersion}</td>
                   <td>
-                    <Health problem={problem} />
+                    <Health problem={unreachable && !(problem in STATES) ? 'Unreachable' : problem} />
                     {affected.get(problem) === 1 && <p className="muted">{problem}</p>}
                   </td>
                 </tr>

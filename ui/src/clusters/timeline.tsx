@@ -1,7 +1,7 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { ReactNode } from 'react';
 import type { Material } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
-import { DAY_MS, dateTime, span } from '../format.ts';
+import { DAY_MS, date, dateTime, span } from '../format.ts';
 import { targetTitle } from '../targets.ts';
 import { expiryTone } from './findings.ts';
 
@@ -88,6 +88,7 @@ function Lifetime({ material, axis, isDetailed }: { material: Material; axis: Ax
       </span>
       <span className={`expiry ${tone === undefined ? 'muted' : 'tinted'}`} title={dateTime(material.expiresAt)}>
         {expiryText(expires, now)}
+        {isDetailed && expires !== undefined && <span className="date">{date(material.expiresAt)}</span>}
       </span>
     </li>
   );

@@ -75,14 +75,16 @@ interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children' | 'is
 
 /** A button that asks before it makes its call. A refusal is shown in the dialog. */
 export function ConfirmButton(props: ConfirmProps): ReactNode {
+  const action = useAction();
   return (
-    <DialogTrigger>
+    <DialogTrigger onOpenChange={action.clear}>
       <Button className="button" isDisabled={props.isDisabled ?? false}>
         {props.label}
       </Button>
-      <Modal className="modal narrow" isDismissable>
+      {/* A call that has been sent cannot be cancelled. */}
+      <Modal className="modal narrow" isDismissable={!action.isPending} isKeyboardDismissDisabled={action.isPending}>
         <Dialog role="alertdialog" className="stack">
-          {({ close }) => <Confirmation {...props} close={close} />}
+          {({ close }) => <Confirmation {...props} action={action} close={close} />}
         </Dialog>
       </Modal>
     </DialogTrigger>
@@ -95,10 +97,10 @@ function Confirmation({
   details,
   variant,
   work,
+  action,
   close,
   children,
-}: ConfirmProps & { close: () => void }): ReactNode {
-  const action = useAction();
+}: ConfirmProps & { action: Action; close: () => void }): ReactNode {
   return (
     <>
       <Heading slot="title">{question}</Heading>
@@ -107,7 +109,7 @@ function Confirmation({
       <div className="stack pinned">
         <Failure error={action.error} />
         <div className="row end">
-          <Button slot="close" className="button">
+          <Button slot="close" className="button" isDisabled={action.isPending}>
             Cancel
           </Button>
           <ActionButton action={action} variant={variant} work={() => work().then(close)}>

@@ -1,5 +1,6 @@
 import { Code, type ConnectError } from '@connectrpc/connect';
 import type { ReactNode } from 'react';
+import { Button } from 'react-aria-components';
 import { words } from '../format.ts';
 import { Icon, type IconName } from './icon.tsx';
 
@@ -60,12 +61,21 @@ const FAILURES: Readonly<Partial<Record<Code, string>>> = {
   [Code.FailedPrecondition]: 'The request was refused',
 };
 
-export function Failure({ error }: { error: ConnectError | undefined }): ReactNode {
+function reveal(element: HTMLElement | null): void {
+  element?.scrollIntoView({ block: 'nearest' });
+}
+
+export function Failure({ error, onDismiss }: { error: ConnectError | undefined; onDismiss?: () => void }): ReactNode {
   if (error === undefined) return null;
   return (
-    <div role="alert">
+    <div role="alert" ref={reveal}>
       <Notice tone="danger" title={FAILURES[error.code] ?? 'The request failed'}>
         <p>{error.rawMessage}</p>
+        {onDismiss && (
+          <Button className="link" onPress={onDismiss}>
+            Dismiss
+          </Button>
+        )}
       </Notice>
     </div>
   );
@@ -80,6 +90,7 @@ const STATES: Readonly<Record<string, Look>> = {
   Paused: { tone: 'neutral', icon: 'pause' },
   Stopped: { tone: 'warning', icon: 'pause' },
   Abandoning: { tone: 'warning', icon: 'spinner' },
+  Aborted: { tone: 'neutral', icon: 'dash' },
   Completed: { tone: 'success' },
 };
 
@@ -89,6 +100,13 @@ export function lookOf(state: string): Look {
 
 export function StateBadge({ state }: { state: string }): ReactNode {
   return <Badge {...lookOf(state)}>{state === 'Abandoning' ? 'Aborting' : words(state)}</Badge>;
+}
+
+/** Text in which backticks enclose code. */
+export function Prose({ text }: { text: string }): ReactNode {
+  return [...text.matchAll(/`([^`]+)`|[^`]+|`/g)].map(({ 0: plain, 1: code, index }) =>
+    code === undefined ? plain : <code key={index}>{code}</code>,
+  );
 }
 
 export function Lines({ lines }: { lines: readonly string[] }): ReactNode {

@@ -4,8 +4,19 @@ import { api, refOf } from '../api/client.ts';
 import type { Action } from '../api/hooks.ts';
 import type { May } from '../api/permissions.ts';
 import { ActionButton, ConfirmButton } from '../components/controls.tsx';
+import { Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { download } from '../download.ts';
+
+export function AbortWarning({ operation: { abortWarning } }: { operation: Operation }): ReactNode {
+  return (
+    abortWarning !== '' && (
+      <Notice tone="warning" title="The new credentials stop working">
+        <p>{abortWarning}</p>
+      </Notice>
+    )
+  );
+}
 
 export function Actions({ operation, action, may }: { operation: Operation; action: Action; may: May }): ReactNode {
   const target = refOf(operation);
@@ -62,7 +73,13 @@ export function Actions({ operation, action, may }: { operation: Operation; acti
             </ActionButton>
           )}
       {abandonable && may('DeleteOperation') && (
-        <ConfirmButton label="Abort" variant="destructive" question="Abort this rotation?" work={remove}>
+        <ConfirmButton
+          label="Abort"
+          variant="destructive"
+          question="Abort this rotation?"
+          details={<AbortWarning operation={operation} />}
+          work={remove}
+        >
           The cluster keeps its current CAs and keys, and the new ones are discarded.
           {hasJoinSecrets && ' The join secrets are still replaced.'}
           {operation.compromised && ' The leaked CAs and keys then still work.'}

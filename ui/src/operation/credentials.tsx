@@ -5,10 +5,12 @@ import { api, refOf } from '../api/client.ts';
 import { useAction } from '../api/hooks.ts';
 import type { May } from '../api/permissions.ts';
 import { ActionButton, ConfirmButton } from '../components/controls.tsx';
-import { Failure, Lines, MissingRight } from '../components/feedback.tsx';
+import { Failure, Lines, MissingRight, Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { download } from '../download.ts';
+import { isFinalAfterHandoff } from '../targets.ts';
+import { OperationLink } from './notices.tsx';
 import { Steps } from './steps.tsx';
 
 const FILES = ['talosconfig', 'kubeconfig'] as const;
@@ -26,6 +28,17 @@ function useDownloads({ handoffToken }: Operation): [readonly string[], (file: s
   return [saved, markSaved];
 }
 
+/** Names the nodes that do not answer, unless the operation's own message already does. */
+function Unreachable({ operation: { nodes, late } }: { operation: Operation }): ReactNode {
+  const names = nodes.filter(({ cells }) => cells.includes('unreachable')).map(({ name }) => name);
+  if (names.length === 0 || late) return null;
+  return (
+    <Notice tone="danger" title={`Unreachable: ${names.join(', ')}`}>
+      <p>The rotation cannot continue without every node. Power on those that are off, or make them reachable.</p>
+    </Notice>
+  );
+}
+
 /**
  * The card for the hand-off to the new talosconfig and kubeconfig. A user who may download these files can continue
  * only after downloading both.
@@ -36,13 +49,24 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
   const action = useAction();
   const { stepsBeforeSwitch: steps, workloads } = operation;
   const target = refOf(operation);
-  const handoff = operation.stages.find(({ name }) => name === 'AwaitingCredentials')?.state;
+  const stage = operation.stages.find(({ name }) => name === 'AwaitingCredentials');
+  const handoff = operation.handoffComplete ? 'done' : stage?.state;
   const isLeftToAdmin = may('GetCredentials') === false;
   async function save(file: (typeof FILES)[number]): Promise<void> {
     const credentials = issued ?? (await api.getCredentials(target));
     setIssued(credentials);
     download(file, credentials[file]);
     markSaved(file);
+  }
+  if (operation.newerHandoff !== '') {
+    return (
+      <Card title="New credentials">
+        <p className="padded">
+          A later rotation is replacing them. Download them from{' '}
+          <OperationLink beside={operation} name={operation.newerHandoff} /> at its hand-off.
+        </p>
+      </Card>
+    );
   }
   if (handoff === 'todo') {
     return (
@@ -56,45 +80,48 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
   return (
     <Card title={handoff === 'current' ? 'Before you complete the hand-off' : 'New credentials'}>
       <div className="padded stack">
+        {stage?.state === 'current' && <Unreachable operation={operation} />}
         {steps.length > 0 && <Steps steps={steps} workloads={workloads} />}
         <p>
           {handoff === 'current' &&
             `${isLeftToAdmin ? 'Ask an administrator to download both files first' : 'Download both files first'}. The old ones will stop working. `}
           These files grant admin access, and the download is audited.
         </p>
-        <Failure error={action.error} />
-        <div className={handoff === 'current' ? 'row pinned' : 'row'}>
-          {FILES.map((file) => (
-            <ActionButton
-              key={file}
-              action={action}
-              work={() => save(file)}
-              isDisabled={!may('GetCredentials')}
-              variant={handoff === 'current' && !saved.includes(file) ? 'primary' : 'plain'}
-            >
-              <Icon name={saved.includes(file) ? 'check' : 'download'} />
-              Download {file}
-            </ActionButton>
-          ))}
-          {handoff === 'current' && may('AcknowledgeCredentials') && (
-            <ConfirmButton
-              label="Complete hand-off"
-              variant="primary"
-              isDisabled={!isLeftToAdmin && !FILES.every((file) => saved.includes(file))}
-              question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
-              details={<Steps steps={steps} />}
-              work={() =>
-                api.acknowledgeCredentials({
-                  ...target,
-                  handoffToken: issued?.handoffToken ?? operation.handoffToken,
-                })
-              }
-            >
-              Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
-              {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
-                ' After this step you cannot abort the rotation.'}
-            </ConfirmButton>
-          )}
+        <div className={handoff === 'current' ? 'stack pinned' : 'stack'}>
+          <Failure error={action.error} onDismiss={action.clear} />
+          <div className="row">
+            {FILES.map((file) => (
+              <ActionButton
+                key={file}
+                action={action}
+                work={() => save(file)}
+                isDisabled={!may('GetCredentials')}
+                variant={handoff === 'current' && !saved.includes(file) ? 'primary' : 'plain'}
+              >
+                <Icon name={saved.includes(file) ? 'check' : 'download'} />
+                Download {file}
+              </ActionButton>
+            ))}
+            {handoff === 'current' && may('AcknowledgeCredentials') && (
+              <ConfirmButton
+                label="Complete hand-off"
+                variant="primary"
+                isDisabled={!isLeftToAdmin && !FILES.every((file) => saved.includes(file))}
+                question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
+                details={<Steps steps={steps} />}
+                work={() =>
+                  api.acknowledgeCredentials({
+                    ...target,
+                    handoffToken: issued?.handoffToken ?? operation.handoffToken,
+                  })
+                }
+              >
+                Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
+                {isFinalAfterHandoff(operation.stages) &&
+                  ` ${operation.state === 'Paused' ? 'Once you resume,' : 'After this step'} you cannot abort the rotation.`}
+              </ConfirmButton>
+            )}
+          </div>
         </div>
         {isLeftToAdmin && <MissingRight to="download them" right="get on the bundle Secret" />}
         {handoff === 'current' && may('AcknowledgeCredentials') === false && (

@@ -17,6 +17,8 @@ const CELLS: Readonly<Record<string, Look & { label: string }>> = {
   draining: { tone: 'info', icon: 'spinner', label: 'Draining' },
   rebooting: { tone: 'warning', icon: 'spinner', label: 'Rebooting' },
   done: { tone: 'success', label: 'Done' },
+  reverting: { tone: 'warning', icon: 'clock', label: 'To roll back' },
+  reverted: { tone: 'neutral', icon: 'rotate', label: 'Rolled back' },
   late: { tone: 'warning', label: 'Overdue' },
   unreachable: { tone: 'danger', label: 'Unreachable' },
   blocked: { tone: 'danger', label: 'Blocked' },
@@ -24,7 +26,7 @@ const CELLS: Readonly<Record<string, Look & { label: string }>> = {
 
 function urgencyOf({ cells }: NodeProgress): number {
   if (cells.some((cell) => ['late', 'unreachable', 'blocked'].includes(cell))) return 2;
-  return Number(cells.some((cell) => !['pending', 'unaffected', 'done'].includes(cell)));
+  return Number(cells.some((cell) => !['pending', 'unaffected', 'done', 'reverted'].includes(cell)));
 }
 
 /** The grid of nodes and stages. When there are several pages, the nodes in progress or with a problem come first. */
@@ -42,6 +44,7 @@ export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
     ? nodes.filter(({ name }) => name.includes(filter.trim())).sort((a, b) => urgencyOf(b) - urgencyOf(a))
     : nodes;
   const tally = (column: number, cell: string): number => nodes.filter(({ cells }) => cells[column] === cell).length;
+  const isRollback = nodes.some(({ cells }) => cells.includes('reverting') || cells.includes('reverted'));
   const search = (
     <SearchField aria-label="Filter nodes" value={filter} onChange={setFilter}>
       <Input placeholder="Filter by name" />
@@ -61,9 +64,11 @@ export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
                   {nodeStages.map((stage, column) => (
                     <th key={stage}>
                       {stage}{' '}
-                      <span>
-                        {tally(column, 'done')}/{nodes.length - tally(column, 'unaffected')}
-                      </span>
+                      {!isRollback && (
+                        <span>
+                          {tally(column, 'done')}/{nodes.length - tally(column, 'unaffected')}
+                        </span>
+                      )}
                     </th>
                   ))}
                 </tr>

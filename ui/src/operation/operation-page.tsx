@@ -1,6 +1,6 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { Code } from '@connectrpc/connect';
-import { type ReactNode, useCallback, useState } from 'react';
+import { type ReactNode, useCallback, useEffect, useState } from 'react';
 import { AbortedSchema, type Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
@@ -18,6 +18,7 @@ import { Clients } from './clients.tsx';
 import { Credentials } from './credentials.tsx';
 import { History } from './history.tsx';
 import { NodeGrid } from './node-grid.tsx';
+import { Notices } from './notices.tsx';
 import { Replacements, Rewrite, Stepper } from './panels.tsx';
 import { Removed } from './removed.tsx';
 import { Resource } from './resource.tsx';
@@ -37,6 +38,10 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   const may = usePermissions(target, target.name);
   const { data, error } = remote;
   const [abort] = error?.findDetails(AbortedSchema) ?? [];
+  const { clear } = action;
+  // An error is out of date once the operation has moved on, or the page has a connection again.
+  const standing = error ? undefined : `${data?.state} ${data?.stage}`;
+  useEffect(() => (standing === undefined ? undefined : clear()), [standing, clear]);
   const [seen, setSeen] = useState<OperationRef>();
   if (data !== undefined && seen !== target) setSeen(target);
   return (
@@ -57,7 +62,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
       subtitle={abort ? `Aborted ${dateTime(abort.time)}` : data && subtitleOf(data)}
       actions={data && <Actions operation={data} action={action} may={may} />}
     >
-      <Failure error={action.error} />
+      <Failure error={action.error} onDismiss={clear} />
       {error?.code === Code.NotFound ? (
         <Removed target={target} abort={abort} wasSeen={seen === target} />
       ) : (
@@ -82,30 +87,44 @@ function subtitleOf({ state, targets, compromised, createdAt, completedAt, reque
   ].join(' · ');
 }
 
+/** What the operation is doing or waiting for, with the advice. */
+function Standing({ operation }: { operation: Operation }): ReactNode {
+  const { state, reason, message, advice, remedies } = operation;
+  // The card for the hand-off has its steps, unless a node is down.
+  const isNodeDown = reason === 'AwaitingCredentials' && operation.late;
+  const look: Look = isNodeDown ? { tone: 'danger' } : operation.late ? { tone: 'warning' } : lookOf(state);
+  const isAdvised = state !== 'Completed' && (reason !== 'AwaitingCredentials' || isNodeDown) && advice !== '';
+  return (
+    <Notice {...look} title={isNodeDown ? 'A node is down' : reasonTitle(reason, state === 'Blocked')}>
+      <p>{message}</p>
+      {isAdvised && (remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>)}
+    </Notice>
+  );
+}
+
 function Progress({ operation, may }: { operation: Operation; may: May }): ReactNode {
-  const { state, stage, reason, message, advice, remedies, result } = operation;
+  const { state, stage, reason, result } = operation;
   const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
   // While the operation runs, its nodes come first.
   const isOwnersTurn = isHandoff || state === 'Completed';
   const shown = isHandoff ? operation.stepsBeforeSwitch.flatMap(shownWorkloads) : [];
-  const look: Look = operation.late ? { tone: 'warning' } : lookOf(state);
-  const isAdvised = state !== 'Completed' && reason !== 'AwaitingCredentials' && advice !== '';
+  const hasCredentials = hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning';
+  // The key discards credentials that were issued before a stage or a later rotation changed the CAs.
+  const credentials = <Credentials key={`${stage} ${operation.newerHandoff}`} operation={operation} may={may} />;
   return (
     <>
       <div role="status">
         {result || (state === 'Completed' && operation.workloadCount > 0) ? (
           <Outcome operation={operation} />
         ) : (
-          <Notice {...look} title={reasonTitle(reason, state === 'Blocked')}>
-            <p>{message}</p>
-            {isAdvised && (remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>)}
-          </Notice>
+          <Standing operation={operation} />
         )}
       </div>
+      <Notices operation={operation} />
       {reason === 'WaitingApproval' && <ClusterApprovals namespace={operation.namespace} cluster={operation.cluster} />}
       <Stepper operation={operation} />
-      {isHandoff && <Credentials operation={operation} may={may} />}
-      {result && <NextSteps result={result} workloads={operation.workloads} />}
+      {(isHandoff || (hasCredentials && result)) && credentials}
+      {result && <NextSteps result={result} operation={operation} />}
       {isOwnersTurn && <Workloads operation={operation} shown={shown} />}
       <div className="columns">
         <div className="stack">
@@ -114,9 +133,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
           <NodeGrid operation={operation} />
           <Clients operation={operation} />
           {!result && <Replacements operation={operation} />}
-          {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
-            <Credentials key={stage} operation={operation} may={may} />
-          )}
+          {hasCredentials && !result && credentials}
         </div>
         <History entries={operation.history} isFull={operation.historyFull} />
       </div>

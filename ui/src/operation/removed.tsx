@@ -6,6 +6,7 @@ import { Notice } from '../components/feedback.tsx';
 import { Card, Empty } from '../components/layout.tsx';
 import { clusterPath } from '../routes.ts';
 import { targetList } from '../targets.ts';
+import { OperationLink } from './notices.tsx';
 import { Steps } from './steps.tsx';
 
 interface RemovedProps {
@@ -20,7 +21,7 @@ export function Removed({ target, abort, wasSeen }: RemovedProps): ReactNode {
   const link = <Link href={clusterPath(target)}>Go to the cluster</Link>;
   if (abort === undefined)
     return <Empty title={wasSeen ? 'The operation was deleted' : 'This operation does not exist'}>{link}</Empty>;
-  const { message, discarded, replaced, leaked, nextSteps } = abort;
+  const { message, discarded, replaced, leaked, nextSteps, replacedBy } = abort;
   return (
     <>
       <div role="status">
@@ -33,6 +34,13 @@ export function Removed({ target, abort, wasSeen }: RemovedProps): ReactNode {
           {link}
         </Notice>
       </div>
+      {replacedBy !== '' && (
+        <Notice tone="info" title="A leak response has replaced this rotation">
+          <p>
+            Follow <OperationLink beside={target} name={replacedBy} /> instead.
+          </p>
+        </Notice>
+      )}
       {leaked.length > 0 && (
         <Notice tone="danger" title="The leaked secrets still work">
           <p>Start another rotation to replace them: {targetList({ targets: leaked })}.</p>

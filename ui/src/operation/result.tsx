@@ -1,8 +1,15 @@
+import { create } from '@bufbuild/protobuf';
 import type { ReactNode } from 'react';
-import type { Operation, Result, WorkloadRow } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import {
+  NextStepSchema,
+  type Operation,
+  type Result,
+  type WorkloadRow,
+} from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { Badge, Lines, Notice, type Tone } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { count } from '../format.ts';
+import { hasHandoff } from '../targets.ts';
 import { Steps } from './steps.tsx';
 import { needsOwner, outcomeCounts } from './workloads.tsx';
 
@@ -72,17 +79,22 @@ function secretsVerdict(result: Result, isAfterLeak: boolean): { tone: Tone; tit
   };
 }
 
+const DOWNLOAD_AGAIN = create(NextStepSchema, {
+  text: 'Download the talosconfig and the kubeconfig again, under New credentials above. Those from the hand-off still trust the old CAs.',
+});
+
 export function NextSteps({
   result: { nextSteps, leftToUser },
-  workloads,
+  operation: { workloads, stages, newerHandoff },
 }: {
   result: Result;
-  workloads: readonly WorkloadRow[];
+  operation: Operation;
 }): ReactNode {
+  const steps = hasHandoff(stages) && newerHandoff === '' ? [DOWNLOAD_AGAIN, ...nextSteps] : nextSteps;
   return (
     <Card title="Next steps">
       <div className="padded">
-        <Steps steps={nextSteps} workloads={workloads} />
+        <Steps steps={steps} workloads={workloads} />
         {leftToUser.length > 0 && (
           <>
             <h3>Only you can change</h3>

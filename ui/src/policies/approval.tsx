@@ -3,19 +3,27 @@ import type { PendingApproval } from '../../../proto/generated/ichor/v1/cluster_
 import { api, type ClusterRef } from '../api/client.ts';
 import { usePoll } from '../api/hooks.ts';
 import { usePermissions } from '../api/permissions.ts';
+import { Remedies } from '../components/command.tsx';
 import { ConfirmButton } from '../components/controls.tsx';
 import { MissingRight, Notice } from '../components/feedback.tsx';
 import { dateTime } from '../format.ts';
 
 export function Approval({ target, approval }: { target: ClusterRef; approval: PendingApproval }): ReactNode {
-  const { name, revision, message, approvesAt } = approval;
+  const { name, revision, message, approvesAt, refusal, force } = approval;
   const mayApprove = usePermissions(target, name)('ApproveKeyRevision');
   return (
     <Notice tone="warning" icon="clock" title={`Key revision ${revision} is waiting for approval`}>
       <p className="sentence">{message}</p>
       {approvesAt !== undefined && <p>Automatic approval: {dateTime(approvesAt)}</p>}
+      {refusal !== '' && <p>It cannot be approved now: {refusal}</p>}
+      {force && mayApprove && (
+        <details>
+          <summary>Approve without the Standby's report</summary>
+          <Remedies remedies={[force]} />
+        </details>
+      )}
       {mayApprove === false && <MissingRight to="approve it" right="approve on rotationpolicies" />}
-      {mayApprove && (
+      {mayApprove && refusal === '' && (
         <ConfirmButton
           label="Approve"
           variant="primary"

@@ -16,7 +16,7 @@ export function PoliciesPage(): ReactNode {
   return (
     <Page title="Policies" subtitle="Scheduled rotations and Active/Standby pairs" actions={field}>
       <LoadedList remote={remote} namespace={namespace} label="policies">
-        {({ policies }) => <Policies policies={policies} />}
+        {({ policies }) => <Policies namespace={namespace} policies={policies} />}
       </LoadedList>
     </Page>
   );
@@ -26,9 +26,13 @@ function needsAttention({ problem, clusters }: Policy): boolean {
   return problem !== '' || clusters.some(({ pendingApproval }) => pendingApproval !== undefined);
 }
 
-function Policies({ policies }: { policies: readonly Policy[] }): ReactNode {
+function Policies({ namespace, policies }: { namespace: string; policies: readonly Policy[] }): ReactNode {
   if (policies.length === 0)
-    return <Empty title="No policies">Create a RotationPolicy to rotate keys and CAs on a schedule.</Empty>;
+    return (
+      <Empty title={`No policies${namespace && ` in namespace ${namespace}`}`}>
+        Create a RotationPolicy to rotate keys and CAs on a schedule.
+      </Empty>
+    );
   const total = (test: (policy: Policy) => unknown): string => policies.filter(test).length.toLocaleString('en');
   return (
     <>

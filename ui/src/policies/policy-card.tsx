@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import type { PairSide, Policy, PolicyCluster } from '../../../proto/generated/ichor/v1/policy_pb.ts';
-import { Badge, type Look, Notice } from '../components/feedback.tsx';
+import { Badge, type Look, Notice, Prose } from '../components/feedback.tsx';
 import { Paged } from '../components/paged.tsx';
 import { dateTime, words } from '../format.ts';
 import { clusterPath, operationPath } from '../routes.ts';
@@ -39,7 +39,9 @@ export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
         {problem !== '' && (
           <Notice tone="danger" title={words(policy.problemReason)}>
             <p>{problem}</p>
-            <p className="muted">{policy.advice}</p>
+            <p className="muted">
+              <Prose text={policy.advice} />
+            </p>
           </Notice>
         )}
         {clusters.map(

@@ -13,13 +13,14 @@ import {
 import { DEFAULT_CA_TARGETS } from '../../../api/v1alpha1/targets.ts';
 import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
-import { useAction } from '../api/hooks.ts';
+import { type Action, useAction } from '../api/hooks.ts';
 import { ActionButton, Checkbox } from '../components/controls.tsx';
 import { Failure, Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { navigate, operationPath } from '../routes.ts';
 import { SECRETS, targetList } from '../targets.ts';
 import { PlanView } from './plan-view.tsx';
+import { useRestartChoice } from './restart-choice.tsx';
 
 const ALL = SECRETS.map(({ name }) => name);
 
@@ -43,25 +44,29 @@ interface StartProps {
 }
 
 export function StartButton({ target, isLeakOnly = false }: StartProps): ReactNode {
+  const starting = useAction();
   return (
-    <DialogTrigger>
+    <DialogTrigger onOpenChange={starting.clear}>
       <Button className={isLeakOnly ? 'button' : 'button primary'}>
         <Icon name={isLeakOnly ? 'warning' : 'rotate'} />
         {isLeakOnly ? 'Respond to a leak' : 'Rotate'}
       </Button>
-      <Modal className="modal">
+      <Modal className="modal" isKeyboardDismissDisabled={starting.isPending}>
         <Dialog className="stack">
-          <Steps target={target} isLeakOnly={isLeakOnly} />
+          <Steps target={target} isLeakOnly={isLeakOnly} starting={starting} />
         </Dialog>
       </Modal>
     </DialogTrigger>
   );
 }
 
-function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
-  const [targets, setTargets] = useState<string[]>(isLeakOnly ? ALL : [...DEFAULT_CA_TARGETS]);
+function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starting: Action }): ReactNode {
   const [compromised, setCompromised] = useState(isLeakOnly);
-  const [restartPolicy, setRestartPolicy] = useState('Needed');
+  // A leak has its own choices, so that the others return when its box is unticked.
+  const usual = useState<string[]>([...DEFAULT_CA_TARGETS]);
+  const leaked = useState<string[]>(ALL);
+  const [targets, setTargets] = compromised ? leaked : usual;
+  const [restartPolicy, restartBoxes] = useRestartChoice(compromised);
   const [sparesReboots, setSparesReboots] = useState(false);
   const [skipped, setSkipped] = useState('');
   const [sourceSecret, setSourceSecret] = useState('');
@@ -81,18 +86,22 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
     };
     setReviewed({ request, response: await api.planOperation(request) });
   }
-  if (reviewed !== undefined) return <Review {...reviewed} onBack={() => setReviewed(undefined)} />;
+  function back(): void {
+    starting.clear();
+    setReviewed(undefined);
+  }
+  if (reviewed !== undefined) return <Review {...reviewed} action={starting} onBack={back} />;
   return (
     <>
       <Heading slot="title">Rotate {target.cluster}</Heading>
       <Checkbox
         title="After a leak"
-        description="Selects all nine secrets, invalidates old tokens, restarts workloads and keeps no copy of the old secrets."
+        description="Selects all nine secrets, invalidates old tokens and restarts workloads. Of the old secrets, Ichor keeps only the keys that open earlier backups."
         isSelected={compromised}
         isReadOnly={isLeakOnly && compromised}
         onChange={(isSelected) => {
           setCompromised(isSelected);
-          if (isSelected) setTargets(ALL);
+          leaked[1](ALL);
         }}
       />
       <CheckboxGroup aria-label="Targets" className="targets" value={targets} onChange={setTargets}>
@@ -121,20 +130,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
       )}
       {affectsPods && (
         <>
-          <Checkbox
-            title="Restart the workloads that need it"
-            description={`Recommended. Leaves those that never call the Kubernetes API. Without this, Ichor restarts ${compromised ? 'all of them' : 'only networking and DNS'}.`}
-            isSelected={restartPolicy === 'Needed'}
-            onChange={(isSelected) => setRestartPolicy(isSelected ? 'Needed' : '')}
-          />
-          {!compromised && (
-            <Checkbox
-              title="Restart all affected workloads"
-              description="Every workload that mounts the CA or a token, except storage daemons."
-              isSelected={restartPolicy === 'Rolling'}
-              onChange={(isSelected) => setRestartPolicy(isSelected ? 'Rolling' : '')}
-            />
-          )}
+          {restartBoxes}
           <TextField className="field" value={skipped} onChange={setSkipped}>
             <Label>Workloads to skip (optional)</Label>
             <Input placeholder="namespace/name, namespace/name" />
@@ -159,8 +155,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
   );
 }
 
-function Review({ request, response, onBack }: Reviewed & { onBack: () => void }): ReactNode {
-  const action = useAction();
+function Review({ request, response, action, onBack }: Reviewed & { action: Action; onBack: () => void }): ReactNode {
   const clusterName = response.plan?.clusterName;
   const top = useRef<HTMLDivElement>(null);
   // The focus goes to the top of the plan, so that a second Enter cannot start the rotation.
@@ -195,7 +190,7 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
       <div className="stack modal-foot pinned">
         <Failure error={action.error} />
         <div className="row end">
-          <Button className="button" onPress={onBack}>
+          <Button className="button" onPress={onBack} isDisabled={action.isPending}>
             Back
           </Button>
           <ActionButton action={action} work={start} variant="primary" isDisabled={response.plan?.blocker !== ''}>
