@@ -125,7 +125,7 @@ function withOutcomes(
 
 /**
  * Stores the outcomes. A failure is harmless, as for a user who may only read, because the next assessment repeats the
- * work. An operation of an earlier release stays as it is, so that the release can still open it.
+ * work.
  */
 async function remember(
   { store, logPace, isOutdated }: OutcomeContext,
@@ -134,7 +134,7 @@ async function remember(
 ): Promise<void> {
   const { workloads, workloadCheck } = next.status.caRotation;
   if (!judgedOf(before)) logPace?.keep(next);
-  if (isOutdated || before.metadata.finalizers.length > 0 || !(judgedOf(before) || awaitsOutcomes(before))) return;
+  if (isOutdated || before.metadata.finalizers.length > 0) return;
   const caRotation = {
     ...before.status.caRotation,
     workloadCheck,
