@@ -24,7 +24,7 @@ export const KEY_REASONS = {
   VerifyingKeys: 'Ichor is checking etcd and every API server. If this does not finish, fix what the message names.',
   RemovingKeys: 'Keys that nothing needs any more are being removed from the API servers, one at a time.',
   AwaitingTokens:
-    'Tokens signed by the old service-account key may still be in use. Wait, or resume with --restart-policy needed to replace them sooner.',
+    'Tokens signed by the old service-account key may still be in use. Wait, or restart the workloads that the message names.',
   OldTokensInUse:
     'Some tokens of the old service-account key will not be renewed automatically. Recreate the token Secrets or restart the clients that the message names, or resume with --old-tokens invalidate.',
 } as const satisfies Record<string, string>;

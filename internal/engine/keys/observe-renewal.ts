@@ -14,12 +14,32 @@ const MAX_TOKEN_BYTES = 65_536;
 /** The files that hold a token of the new key, and when it was issued. They stay so while every API server signs with it. */
 const caches = new WeakMap<Memory, { readonly convergedAt: string; readonly renewed: Map<string, number> }>();
 
-/** Under the policy `Needed`, reads from the nodes which key signed the tokens of the pods that may keep running. */
+type Listed = Reading<OldTokens> | undefined;
+type KeyRecord = Reading<Awaited<ReturnType<typeof readKeyRecord>>>;
+
+/**
+ * Lists the old tokens, and under the policy `Needed` adds which were renewed. A workload's habit depends on when its
+ * token was renewed, so a list that was made without knowing that, as after a resume, is made again.
+ */
 export async function withRenewal(
+  input: ObserveInput,
+  list: () => Promise<Listed>,
+  record: KeyRecord,
+): Promise<Listed> {
+  const { renewedAt } = surveyOf(input.session).callers;
+  const countRenewed = (): number => [...renewedAt.values()].filter(Number.isFinite).length;
+  const before = countRenewed();
+  const tokens = await readRenewals(input, await list(), record);
+  const isOpen = tokens?.known && tokens.value.holders.some(({ tokenHabit }) => tokenHabit === 'may-reread');
+  return isOpen && countRenewed() > before ? readRenewals(input, await list(), record) : tokens;
+}
+
+/** Reads from the nodes which key signed the tokens of the pods that may keep running. */
+async function readRenewals(
   { memory, session, operation }: ObserveInput,
-  listed: Reading<OldTokens> | undefined,
-  record: Reading<Awaited<ReturnType<typeof readKeyRecord>>>,
-): Promise<Reading<OldTokens> | undefined> {
+  listed: Listed,
+  record: KeyRecord,
+): Promise<Listed> {
   const { convergedAt } = operation.status.keyRotation ?? {};
   const key = record.known ? record.value?.keys['service-account'] : undefined;
   if (operation.spec.restartWorkloads !== 'Needed' || !convergedAt || !key || !listed?.known) return listed;

@@ -116,6 +116,7 @@ async function listHolders(
   const failedPods = new Map<string, PodToEvict>();
   const files = new Map<string, TokenFile[]>();
   const ichorPods = new Set<string>();
+  const runningPods = new Set<string>();
   const owners = await groupPodOwners(client, {}, (pod) => {
     const { namespace, name, uid, creationTimestamp, labels } = pod.metadata;
     if (labels?.['app.kubernetes.io/name'] === 'ichor') ichorPods.add(`${namespace}/${name}`);
@@ -123,6 +124,7 @@ async function listHolders(
     const own = (parseTime(creationTimestamp) ?? 0) <= createdUntil ? tokenLifetimes(pod) : [];
     lifetimes.set(`${namespace}/${name}`, own);
     if (withFiles) files.set(`${namespace}/${name}`, tokenFilesOf(pod));
+    if (isRunningSince(pod, startedAt)) runningPods.add(`${namespace}/${name}`);
     const since = unreadySince(pod);
     if (since !== undefined && since <= startedAt) unreadyTimes.set(`${namespace}/${name}`, since);
     else if (since !== undefined && !mayBeStarting(pod, createdUntil))
@@ -138,11 +140,18 @@ async function listHolders(
       lifetimes: [...new Set(each.pods.flatMap((pod) => lifetimes.get(`${each.namespace}/${pod}`) ?? []))],
       ...(withFiles && { files: each.pods.flatMap((pod) => files.get(`${each.namespace}/${pod}`) ?? []) }),
       ...(times.length > 0 && { unready: { pods: times.length, since: Math.max(...times) } }),
+      ...(each.pods.some((pod) => runningPods.has(`${each.namespace}/${pod}`)) && { keepsRunning: true }),
       ...(failed.length > 0 && { failed }),
       ...(each.pods.some((pod) => ichorPods.has(`${each.namespace}/${pod}`)) && { isIchor: true }),
     };
     return { namespace, workload: holder, group: each };
   });
+}
+
+function isRunningSince({ status }: PodObject, time: number): boolean {
+  return (status?.containerStatuses ?? []).some(
+    ({ state }) => (parseTime(state?.running?.startedAt) ?? Infinity) <= time,
+  );
 }
 
 function tokenFilesOf(pod: PodObject): TokenFile[] {

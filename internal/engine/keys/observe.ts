@@ -1,11 +1,11 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
-import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
+import type { KeyMachine, KeyObservation, OldTokens } from '../../rotation/keys/observation.ts';
 import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { withValidExclusions } from '../../rotation/membership/participation.ts';
-import type { MachineObservation } from '../../rotation/observation.ts';
+import type { MachineObservation, Reading } from '../../rotation/observation.ts';
 import { readCurrentEncryption } from '../../store/current-encryption.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
@@ -50,7 +50,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
         ? currentKeyMaterial(await readCurrentEncryption(store, bundle))
         : readSuppliedKey(store, source.document),
     ));
-  const listed =
+  const listTokens = async (): Promise<Reading<OldTokens> | undefined> =>
     withTokenKeys && needsTokens(operation)
       ? await viaAny({ session, ask: machines }, (client) =>
           readOldTokens(client, withValidExclusions(operation, machines), bundle.serviceAccount, {
@@ -66,7 +66,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
           }),
         )
       : undefined;
-  const tokens = await withRenewal(input, listed, record);
+  const tokens = await withRenewal(input, listTokens, record);
   const spec = operation.spec.keyRotation ?? {};
   const isRetargeted =
     stage === 'Accepting' && record.known && record.value?.encryption?.request !== routeRequest(spec);

@@ -15,6 +15,7 @@ import { withoutRecords } from '../../rotation/behind.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { plannedReread } from '../../rotation/ca/plan-reread.ts';
 import type { Blocker } from '../../rotation/decision.ts';
+import { plannedTokenWait } from '../../rotation/keys/plan-tokens.ts';
 import { newerTalosWarnings } from '../../rotation/newer-talos/warnings.ts';
 import { ifRebooted, notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -157,6 +158,7 @@ async function planFrom(
     rereadMs,
     drainMs,
     restartTimes,
+    tokenWaitMs,
     ...rest
   } = await findingsFor(facts, {
     plan,
@@ -182,7 +184,7 @@ async function planFrom(
     estimate,
     value: {
       ...withEstimate(plan, estimate),
-      ...(plan.keys && problem && { keys: { ...plan.keys, refusal: problem } }),
+      ...(plan.keys && { keys: { ...plan.keys, tokenWaitMs, ...(problem && { refusal: problem }) } }),
       notes: found,
       refused,
       lastBackupAt,
@@ -214,7 +216,7 @@ interface Planned extends Pick<RotationPlan, 'observation' | 'source'> {
 
 type Findings = Pick<RotationPlan, 'copies' | 'clients' | 'podsToRestart' | 'workloads'> &
   Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> &
-  Required<Pick<Estimate, 'rereadMs' | 'drainMs' | 'restartTimes'>>;
+  Required<Pick<Estimate, 'rereadMs' | 'drainMs' | 'restartTimes'>> & { readonly tokenWaitMs: number };
 
 /** The notes of a plan, and what Ichor reads for them beyond the observation. */
 async function findingsFor(
@@ -229,7 +231,8 @@ async function findingsFor(
     search?.finish(),
     preview && previewClients({ view, clock }, observation, { ...preview, targets: plan.targets, earlier }),
   ]);
-  const tokens = plan.keys && keyContextOf(observation, settings).observation.tokens;
+  const keys = plan.keys && keyContextOf(observation, settings);
+  const tokens = keys?.observation.tokens;
   const listed = [
     tokens?.known ? tokens.value.holders : undefined,
     dependents.pods?.map((each) => ({ ...each, pods: each.pods.length })),
@@ -240,6 +243,7 @@ async function findingsFor(
       ? await planWorkloads(view, observation, plan.targets, stale, dependents.groups)
       : { workloads: [], notes: [] };
   const rounds = plannedRestarts(operation.spec, settings, plan, workloads);
+  const tokenWait = keys && plannedTokenWait(keys, workloads);
   const reread = plannedReread(operation, settings, plan.ca, workloads, rounds.times.Accepting);
 
   // Detect machines that may boot slowly. A hidden STATE partition means Talos is on a disk, not in a container.
@@ -264,6 +268,7 @@ async function findingsFor(
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
     ...(drains?.notes ?? []).map((note) => (plan.reboots.atLeast > 0 ? note : ifRebooted(note))),
     ...restarts,
+    ...(tokenWait?.notes ?? []),
     ...rounds.notes,
     ...reread.notes,
     ...dependents.notes,
@@ -277,6 +282,7 @@ async function findingsFor(
     lastBackupAt,
     rereadMs: reread.addedMs,
     restartTimes: rounds.times,
+    tokenWaitMs: tokenWait?.ms ?? 0,
     drainMs: drains?.drainMs ?? 0,
     copies,
     clients,

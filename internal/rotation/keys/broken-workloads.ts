@@ -43,6 +43,21 @@ export function unreadyWorkloads({ observation }: KeyContext, holders: readonly 
   return holders.filter(({ pods, unready, system }) => unready?.pods === pods && system !== 'network');
 }
 
+/** Those of them that are not just starting. */
+export function brokenWorkloads(context: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
+  return unreadyWorkloads(context, holders).filter((holder) => hasBrokenPods(context, holder));
+}
+
+/**
+ * The workloads whose tokens count. Under `Needed`, so does a broken one that keeps running, such as a sealed Vault,
+ * because it may still call the API with the token that it has read.
+ */
+export function awaitedHolders(context: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
+  const isNeeded = context.observation.operation.spec.restartWorkloads === 'Needed';
+  const broken = brokenWorkloads(context, holders);
+  return holders.filter((each) => !broken.includes(each) || (isNeeded && each.keepsRunning));
+}
+
 /**
  * Deletes failed pods after the service-account key was replaced without an overlap. That invalidates every token at
  * once, and the kubelet keeps an invalid token for up to 48 minutes. A pod that fails on 401 would stall its workload's

@@ -82,6 +82,8 @@ export interface TokenHolder extends StaleWorkload {
    * How many of its pods have been unready since before the operation, and since when all of those have been unready.
    */
   readonly unready?: { readonly pods: number; readonly since: number };
+  /** Whether one of its containers has been running since before the operation. */
+  readonly keepsRunning?: boolean;
   /** Its pods that have stopped being ready during the operation. */
   readonly failed?: readonly PodToEvict[];
   /** Whether its pods have the label of Ichor's chart. */

@@ -68,7 +68,7 @@ function tokenNotes(context: KeyContext): Note[] {
         `These token Secrets ${invalidates ? 'will stop working' : 'must be recreated during Rewriting'}: ${someNames(secrets)}.`,
       !invalidates &&
         context.nodes.some(({ keys: { value } }) => value.server.known && value.server.value.staleTokens > 0) &&
-        `Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). ${policy === 'Needed' ? 'Those that Ichor does not restart get 401 from Dropping on' : 'If they still run, they will block the rotation in Rewriting'}.`,
+        `Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). Those that Ichor does not restart will block the rotation in Rewriting.`,
       !swaps &&
         (policy === 'Never' || policy === 'Wait') &&
         'No workload is restarted: restart your CNI during Rewriting, or pods may fail to start for hours.',
@@ -77,7 +77,7 @@ function tokenNotes(context: KeyContext): Note[] {
       'check',
       !tokens.known && `Cannot estimate the wait for tokens: ${tokens.message}`,
       unready.length > 0 &&
-        `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${workloadNames(unready)}.`,
+        `These workloads have no ready pod. If that lasts, Ichor does not restart them${policy === 'Needed' ? '' : ' or wait for their tokens'}: ${workloadNames(unready)}.`,
       issuer &&
         `Tokens name the external issuer ${issuer}. The rotation waits after Accepting${swaps ? '. Verifiers reject new tokens from Issuing until you' : ', so that you can'} publish the new JWKS there.`,
       context.record === undefined &&

@@ -3,10 +3,10 @@ import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/m
 import type { Blocker } from '../decision.ts';
 import type { Note } from '../notes.ts';
 import { stageSummary } from '../summaries.ts';
-import { verdictOf } from '../workloads/verdict.ts';
 import type { KeyContext } from './context.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { keyNotes } from './plan-notes.ts';
+import { plannedTokenWait } from './plan-tokens.ts';
 import { positionsOf } from './position.ts';
 import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
 import { keyedResources, writerFor } from './resources.ts';
@@ -14,7 +14,6 @@ import { finalLayout, keysLost, layoutAt, needsPatch, POSITIONS } from './route.
 import { swapsSigner } from './signer.ts';
 import { STEP_STAGES } from './steps.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
-import { tokenWaitMs } from './tokens.ts';
 
 /** A typical time from an apply until the new API server is verified. */
 export const RESTART_MS = 15_000;
@@ -58,7 +57,7 @@ export interface KeyPlan {
 
 /** Plans a rotation that has not started. */
 export function planKeys(context: KeyContext): KeyPlan {
-  const { observation, targets, spec, record, shared } = context;
+  const { observation, targets, record } = context;
   const refusal: Blocker | undefined = observation.record.known
     ? preflight(context)
     : { reason: 'RecordLost', message: observation.record.message };
@@ -67,12 +66,6 @@ export function planKeys(context: KeyContext): KeyPlan {
   const steps = KEY_STEPS.filter((step) => positionsOf({ encryption }).includes(step));
   const controlPlanes = observation.machines.map(({ name }) => name);
   const restarts = steps.filter((step) => changesConfig(context, encryption, step)).length * controlPlanes.length;
-  const awaitsRenewal = spec.oldTokens !== 'Invalidate' && observation.operation.spec.restartWorkloads !== 'Needed';
-  const holders = observation.tokens?.known && awaitsRenewal ? observation.tokens.value.holders : [];
-  const staying = holders.filter(
-    (each) => each.heldBy !== undefined || verdictOf(observation.operation.spec, each).verdict !== 'restart',
-  );
-  const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   return {
     targets,
     controlPlanes,
@@ -85,7 +78,7 @@ export function planKeys(context: KeyContext): KeyPlan {
     ...(swapsSigner(context) && { swapsSigner: true }),
     apiServerRestarts: restarts,
     aboutMs: restarts * RESTART_MS,
-    tokenWaitMs: overlapMs + Math.max(overlapMs, tokenWaitMs(staying, shared.settings)),
+    tokenWaitMs: plannedTokenWait(context).ms,
     notes: keyNotes(context, encryption),
     notRotated: NOT_ROTATED,
     pointOfNoReturn: { stage: 'Issuing' },

@@ -4,15 +4,17 @@ import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { forHeldWorkloads } from '../remedies/workloads.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
+import { isSkippedBy } from '../workloads/names.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
 import { isCoveredBy, verdictOf } from '../workloads/verdict.ts';
 import {
+  awaitedHolders,
   blockOnBroken,
+  brokenWorkloads,
   hasBrokenPods,
   nameNotRestarted,
   nameSkipped,
   replaceFailedPods,
-  unreadyWorkloads,
 } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
@@ -77,7 +79,7 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
       message: `cannot list tokens: ${tokens?.message ?? 'not read'}`,
     });
   const { holders: all, secrets, nodes = [] } = tokens.value;
-  const skipped = unreadyWorkloads(context, all).filter((holder) => hasBrokenPods(context, holder));
+  const skipped = brokenWorkloads(context, all);
   const holders = all.filter((holder) => !skipped.includes(holder));
   const { decision, held } = restartHolders(context, beforeUndecided(context, all));
   const restarting =
@@ -96,7 +98,7 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
     const message = `token Secrets that the old key signed: ${someNames(secrets)}`;
     return blockedBy({ reason: 'OldTokensInUse', message });
   }
-  return mountedTokensGone(context, holders);
+  return mountedTokensGone(context, awaitedHolders(context, all));
 }
 
 /** The workloads whose turn comes before that of one which may yet be spared. Rollouts are read only in that order. */
@@ -105,15 +107,22 @@ function beforeUndecided(context: KeyContext, all: readonly TokenHolder[]): read
   return index < 0 ? all : all.filter((each, place) => place < index || each.restart?.since !== undefined);
 }
 
-/** Waits for the pods that may use their tokens. Those whose renewal was verified need only reread the file. */
+/**
+ * Waits for the pods that may use their tokens. A renewed file does not show that its client has reread it, so it ends
+ * the wait only for a workload that the spec skips.
+ */
 function mountedTokensGone(context: KeyContext, all: readonly TokenHolder[]): Decision | undefined {
   const { observation, shared, status } = context;
-  const users = all.filter((each) => verdictOf(observation.operation.spec, each).verdict !== 'unaffected');
+  const { spec } = observation.operation;
+  const users = all.filter((each) => verdictOf(spec, each).verdict !== 'unaffected');
   const cachedMs = users.some(({ isRenewed }) => isRenewed) ? cachedForMs(context) : 0;
   if (cachedMs > 0) return waitMore(cachedMs, 'for running clients to reread their renewed tokens');
-  const holders = users.filter(({ isRenewed }) => !isRenewed);
+  const holders = users.filter(({ isRenewed, owner }) => !(isRenewed && isSkippedBy(spec.skipWorkloads, owner)));
   const left = renewalMs(holders, shared.settings) - settledSince(shared, status.convergedAt);
-  if (left > 0) return waitMore(left, `for the kubelets to renew the tokens of ${ownersOf(holders)}`);
+  const awaited = holders.some(({ isRenewed }) => isRenewed)
+    ? 'for these workloads to reread their tokens, unless you restart them or name them with --skip-workload:'
+    : 'for the kubelets to renew the tokens of';
+  if (left > 0) return waitMore(left, `${awaited} ${ownersOf(holders)}`);
   return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
 }
 

@@ -20,11 +20,20 @@ export const SAMPLE: Readonly<Record<string, Scenario>> = {
     strategy: 'Recreate',
     containers: [[{ ...POLL, every: 2_400, token: 'never' }], [POLL]],
   }),
+  'a workload that Ichor cannot restart caches its token': aScenario('1+0', KEY, {
+    kind: 'StatefulSet',
+    strategy: 'OnDelete',
+    containers: [[{ ...POLL, token: 'never' }]],
+  }),
   'two of three replicas share a node': aScenario('1+1', REBOOTS, { kind: 'StatefulSet', replicas: 3 }, { seed: 28 }),
 };
 
 /** The other fixed failures, which run nightly. */
 export const FOUND: Readonly<Record<string, Scenario>> = {
+  'a workload that has long been unready caches its token': aScenario('1+0', KEY, {
+    past: 'sick-replica',
+    containers: [[{ ...WATCH, token: 'never' }]],
+  }),
   'a budget holds the only replica, which has long been unready': aScenario(
     '1+1',
     REBOOTS,

@@ -178,17 +178,6 @@ const PINS: Readonly<Record<string, Pin>> = {
     when: ({ apps: [{ kind, past }], message }) =>
       kind === 'DaemonSet' && past !== undefined && message.startsWith('the reboot'),
   },
-  'a workload that has long been unready caches its token': {
-    scenario: aScenario(
-      '1+0',
-      KEY,
-      { past: 'sick-replica', containers: [[{ ...WATCH, token: 'never' }]] },
-      { onAlarm: 'dismiss' },
-    ),
-    rules: ['W2 a spared workload keeps the API'],
-    when: ({ apps: [{ name }], story }) =>
-      story.some((line) => RegExp(`since before the rotation: .*/${name}\\b`).test(line)),
-  },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
       '1+1',
