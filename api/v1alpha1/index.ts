@@ -115,4 +115,10 @@ export {
   type WorkloadRecord,
   type WorkloadRow,
 } from './workload-outcomes.ts';
-export { MAX_NAMED_WORKLOADS, SKIP_RESTART_ANNOTATION } from './workloads.ts';
+export {
+  MAX_NAMED_WORKLOADS,
+  type RestartChoice,
+  RestartPolicy,
+  restartPolicyOf,
+  SKIP_RESTART_ANNOTATION,
+} from './workloads.ts';

@@ -153,6 +153,5 @@ export function withRotationDefaults(spec: OperationSpec): OperationSpec {
       },
     }),
     ...(isLeaked && { previousBundle: 'Remove' }),
-    ...(isLeaked && spec.restartWorkloads === 'System' && { restartWorkloads: 'Rolling' }),
   };
 }

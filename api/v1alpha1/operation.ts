@@ -10,7 +10,13 @@ import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec, SourceStat
 import { Subject } from './subject.ts';
 import { CA_TARGETS } from './targets.ts';
 import { OUTCOME_STATUS_FIELDS } from './workload-outcomes.ts';
-import { RESTART_STATUS_FIELDS, RootCaBundleStatus, SkipWorkloads, StaleWorkloadsStatus } from './workloads.ts';
+import {
+  RESTART_STATUS_FIELDS,
+  RestartPolicy,
+  RootCaBundleStatus,
+  SkipWorkloads,
+  StaleWorkloadsStatus,
+} from './workloads.ts';
 
 /** Group and version of every Ichor object. */
 export const API_VERSION = 'ichor.maesh.dev/v1alpha1';
@@ -151,11 +157,8 @@ export const TalosOperation = z.strictObject({
     rotation: RotationSpec.optional(),
     repair: RepairSpec.optional(),
     paused: z.boolean(),
-    /**
-     * Which workloads are restarted to load the new Kubernetes CA: `System` (kube-proxy, CNI, DNS and CSR approvers),
-     * `Needed` (those that may use the API), `Rolling` (all), `Never`, or `Wait` until their owners have restarted them.
-     */
-    restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait', 'Needed']),
+    /** The policy that the user chose. `restartPolicyOf` gives the one that applies. */
+    restartWorkloads: RestartPolicy.optional(),
     skipWorkloads: SkipWorkloads.optional(),
     /** `Publish` (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. */
     rootCaBundle: z.enum(['Publish', 'Skip']).optional(),

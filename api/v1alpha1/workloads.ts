@@ -7,6 +7,24 @@ export const MAX_NAMED_WORKLOADS = 200;
 /** With the value `true` on a workload or its pods, Ichor never restarts it. */
 export const SKIP_RESTART_ANNOTATION = 'ichor.maesh.dev/skip-restart';
 
+/**
+ * Which workloads are restarted for a new Kubernetes CA or service-account key: `System` (kube-proxy, CNI, DNS and CSR
+ * approvers), `Needed` (those that may use the API), `Rolling` (all), `Never`, or `Wait` for their owners.
+ */
+export const RestartPolicy = z.enum(['Never', 'Rolling', 'System', 'Wait', 'Needed']);
+export type RestartPolicy = z.infer<typeof RestartPolicy>;
+
+/** The part of a spec that decides its restart policy. */
+export interface RestartChoice {
+  readonly restartWorkloads?: RestartPolicy | undefined;
+  readonly rotation?: { readonly compromised?: boolean | undefined } | undefined;
+}
+
+/** The policy that applies. A leak response waits for no owner, so it also restarts what `Needed` would leave to one. */
+export function restartPolicyOf({ restartWorkloads: chosen, rotation }: RestartChoice): RestartPolicy {
+  return rotation?.compromised && (chosen ?? 'System') === 'System' ? 'Rolling' : (chosen ?? 'Needed');
+}
+
 /** Workloads that Ichor does not restart or wait for, each as `namespace/Kind/name` or `namespace/name`. */
 export const SkipWorkloads = z.array(z.string().min(1).max(400)).max(500);
 

@@ -17,7 +17,6 @@ spec:
   certificateAuthorities:
     targets: [talos, kubernetes, etcd, kubernetes-aggregator]
     maxAge: 365d
-  restartWorkloads: Needed
   rollout:
     canary: staging
     soak: 24h

@@ -9,4 +9,3 @@ spec:
   clusterRef:
     name: prod
   type: rotation
-  restartWorkloads: Needed

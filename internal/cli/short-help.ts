@@ -4,7 +4,7 @@ import { longNameOf } from './option-groups.ts';
 
 const WIDTH = 80;
 
-const ROTATING = 'dry-run yes restart-policy exclude-node dir namespace cluster';
+const ROTATING = 'dry-run yes exclude-node dir namespace cluster';
 
 /** What `-h` lists for the commands with too many options for one screen. */
 const COMMON: Readonly<Record<string, string>> = {

@@ -44,7 +44,7 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
   {
     flags: '--restart-policy <policy>',
     summary:
-      'which workloads to restart for a new Kubernetes CA or service-account key; needed is recommended, and a new rotation uses system (networking and DNS), or rolling after a leak',
+      'which workloads to restart for a new Kubernetes CA or service-account key; a new rotation uses needed (those that may use the API), or rolling after a leak',
     choices: Object.keys(RESTART_POLICIES),
   },
   SKIP_WORKLOAD_OPTION,

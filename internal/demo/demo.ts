@@ -40,7 +40,7 @@ export interface DemoResult {
 }
 
 const NAME = 'demo';
-const ALL_SECRETS = { type: 'rotation', restartWorkloads: 'Needed', rotation: { compromised: true } };
+const ALL_SECRETS = { type: 'rotation', rotation: { compromised: true } };
 /** Without the purge, the old encryption key would still open etcd's history. */
 const BOTH_KEYS = { type: 'key-rotation', keyRotation: { targets: KEY_TARGETS, purgeHistory: true } };
 

@@ -41,7 +41,7 @@ export interface RotationRequest {
 
 /** The spec of a new operation, with defaults for everything that the user left out. */
 export function specOf({ command, targets, given, keys = {}, rotation }: RotationRequest): OperationSpec {
-  const common = { paused: false, restartWorkloads: 'System', previousBundle: 'Archive', ...given } as const;
+  const common = { paused: false, previousBundle: 'Archive', ...given } as const;
   switch (command) {
     case 'rotate-ca':
       return {

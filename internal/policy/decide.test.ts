@@ -33,8 +33,8 @@ describe('a scheduled RotationPolicy', () => {
     expect(world.step()).toEqual(['create a']);
   });
 
-  it('defaults restartWorkloads to System, as a TalosOperation does', () => {
-    expect(adopted().policy.spec.restartWorkloads).toBe('System');
+  it('leaves the restart policy unset, as a TalosOperation does', () => {
+    expect(adopted().policy.spec.restartWorkloads).toBeUndefined();
   });
 
   it('starts only one rotation after many scheduled rotations were missed', () => {

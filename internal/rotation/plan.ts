@@ -2,6 +2,7 @@ import {
   abandonableAt,
   type JoinTarget,
   type OperationStage,
+  restartPolicyOf,
   type Target,
   targetsOfOperation,
   tracksOf,
@@ -103,7 +104,7 @@ export function planFor(observation: Observation, settings: Context['settings'],
 }
 
 function restartsEveryKubelet({ targets, observation: { operation } }: Context, joinRestarts: number): boolean {
-  const renewsTokens = operation.spec.restartWorkloads === 'Needed' && changesSigner(targetsOfOperation(operation));
+  const renewsTokens = restartPolicyOf(operation.spec) === 'Needed' && changesSigner(targetsOfOperation(operation));
   return renewsTokens || joinRestarts > 0 || targets.some(({ restartsKubelet }) => restartsKubelet);
 }
 
@@ -125,8 +126,6 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
     changesSigner: changesSigner(targets),
     reboots,
   };
-  // After a leak, Rolling is the default, so do not warn about it as if the user had chosen it.
-  const restartWorkloads = isLeak && spec.restartWorkloads === 'Rolling' ? 'System' : spec.restartWorkloads;
   return [
     ...notes(
       'risk',
@@ -147,7 +146,7 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
         store.material !== undefined &&
         `rotation.yaml holds an unfinished rotation of ${cas.map(({ name }) => name).join(', ')}. Ichor resumes it with the same CAs and generates no new ones.`,
       spec.reboots === 'Needed' && !mayReboot(cas) && '--reboots has no effect, because the etcd CA is not rotated.',
-      ...idleOptionWarnings({ ...spec, restartWorkloads }, effects),
+      ...idleOptionWarnings(spec, effects),
       {
         text: 'Do not apply saved machine configs, add nodes from them or upgrade until the rotation is complete.',
         isGeneral: true,

@@ -5,6 +5,7 @@ import {
   isCaTarget,
   KEY_TARGETS,
   type Remedies,
+  RestartPolicy,
   TARGETS,
   TalosOperation,
 } from '../../api/v1alpha1/index.ts';
@@ -75,12 +76,12 @@ function restartsOf({
 }: Request): NonNullable<RotationRequest['given']> {
   const fields = TalosOperation.shape.spec.shape;
   const policy = restartPolicy || (restartWorkloads ? 'Rolling' : undefined);
-  const known = fields.restartWorkloads.options.find((each) => each.toLowerCase() === policy?.toLowerCase());
+  const known = RestartPolicy.options.find((each) => each.toLowerCase() === policy?.toLowerCase());
   if (policy !== undefined && known === undefined)
     throw new OperationError(
       'usage',
       `restart_policy: unknown policy ${JSON.stringify(policy.slice(0, 64))}`,
-      `Use ${fields.restartWorkloads.options.join(', ')}.`,
+      `Use ${RestartPolicy.options.join(', ')}.`,
     );
   if (restartWorkloads && known !== 'Rolling')
     throw new OperationError('usage', 'restart_workloads means the restart_policy Rolling; set only one of them');

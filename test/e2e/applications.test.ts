@@ -12,6 +12,7 @@ import {
   installApplications,
   logsInToVault,
   publish,
+  untilServing,
 } from '../talos/real-applications.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
@@ -22,6 +23,7 @@ const NEEDS = { tools: RIG_TOOLS, programs: ['micromamba'], root: true, linux: t
 const EVENTUALLY = { timeout: 180_000, interval: 2_000 };
 const HAND_OFF = 5;
 const CHECK_FAILED = 11;
+const KILLED = 137;
 
 describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
   const stack = new AsyncDisposableStack();
@@ -30,6 +32,7 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
   let directory: OperatorDirectory;
   let ichor: ReturnType<typeof terminalIn>;
   let ownersPods: string;
+  let firstExit: number;
   let summary: string;
 
   const kubectl = async (line: string) => succeeded(line, await cluster.kubectl(['-n', 'apps', ...line.split(' ')]));
@@ -67,18 +70,26 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
     await installApplications(cluster);
     const logIn = async (client) => void logins.push(await logsInToVault(cluster, client));
     stack.use(runOperator(() => join(directory.path, 'kubeconfig'), logIn));
-    await publish(cluster, 'before');
-    await waitFor('Traefik', 300_000, () => call(cluster, 'traefik', '/before'), 2_000);
-    await waitFor('Prometheus', 300_000, () => call(cluster, 'prometheus', '/-/ready'), 2_000);
+    await untilServing(cluster);
     await waitFor('a login to Vault', 120_000, nextLogin);
     ownersPods = await readOwnersPods();
 
-    summary = await ichor.run('cluster rotate --all --restart-policy needed --yes --follow');
+    // The new CA cuts Vault off, so it is never seen to reread its token, and the rotation waits for it.
+    const first = ichor.start('cluster rotate --all --yes --follow');
+    const waitsForVault = () => /to reread their tokens, unless [^.]*\/vault/.test(first.output().replace(/\s+/g, ' '));
+    await waitFor('the wait for Vault', 1_800_000, () => waitsForVault() || first.child.exitCode !== null, 1_000);
+    first.kill9();
+    firstExit = await first.ended;
+    summary = await ichor.run('cluster rotate --skip-workload apps/vault --yes --follow');
     await directory.handBack();
     await publish(cluster, 'after');
   }, 3_600_000);
 
   afterAll(() => stack.disposeAsync(), 300_000);
+
+  it('keeps the old service-account key for Vault until it is skipped', () => {
+    expect(firstExit).toBe(KILLED);
+  });
 
   it('leaves Traefik serving a new Ingress', async () => {
     await expect.poll(() => call(cluster, 'traefik', '/after'), EVENTUALLY).toBe('after\n');
@@ -117,10 +128,10 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
     await ichor.run('cluster status --check');
   });
 
-  it('names what a new CA cuts off under the default policy, within three minutes', {
+  it('names what a new CA cuts off under the policy system, within three minutes', {
     timeout: 1_800_000,
   }, async () => {
-    const steps = await ichor.run('cluster rotate --only kubernetes --yes', HAND_OFF);
+    const steps = await ichor.run('cluster rotate --only kubernetes --restart-policy system --yes', HAND_OFF);
     // As the step says, the kubelet must first write the bundle.
     await sleep(90_000);
     await takeVaultStep(steps);

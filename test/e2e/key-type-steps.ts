@@ -64,7 +64,7 @@ export async function rotateAll(site: Site): Promise<void> {
   const old = await bundleOf(site);
   expect(workingSecrets(await tryLeakedSecrets(cluster, old))).toEqual(NINE_SECRETS);
 
-  const said = await run(`cluster rotate --all --purge-history --restart-policy needed ${UNATTENDED}`);
+  const said = await run(`cluster rotate --all --purge-history ${UNATTENDED}`);
 
   await directory.handBack();
   await expectHealthy(cluster);

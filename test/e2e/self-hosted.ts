@@ -21,7 +21,11 @@ export async function selfHostingCluster(options: ClusterOptions): Promise<Talos
   await mkdir(join(path, 'repositories/ichor'), { recursive: true });
   await writeFile(join(path, 'repositories/ichor/controller'), digest);
   const cluster = stack.use(
-    await talosCluster({ ...options, images: [path], patches: { controlPlane: [KUBE_PROXY_PATCH] } }),
+    await talosCluster({
+      ...options,
+      images: [path, ...(options.images ?? [])],
+      patches: { controlPlane: [KUBE_PROXY_PATCH] },
+    }),
   );
   await masqueradePods(cluster);
   const owned = stack.move();

@@ -193,14 +193,14 @@ describeReal(
       await waitFor('the Pending pod to count as stuck', 60_000, () => Date.now() > newest + 35_000);
       podStatuses.before = await countPodStatuses();
 
-      const args = ['cluster', 'rotate', '--dir', directory.path, '--all', '--restart-policy'];
+      const args = ['cluster', 'rotate', '--dir', directory.path, '--all'];
       const workstation = { home: directory.path, network: await firewalledWorkstation(cluster) };
-      const planning = startIchor([...args, 'rolling', '--dry-run', '-o', 'json'], workstation);
+      const planning = startIchor([...args, '--restart-policy', 'rolling', '--dry-run', '-o', 'json'], workstation);
       planning.child.stderr?.pipe(process.stderr, { end: false });
       [rollingPlan] = await Promise.all([text(planning.child.stdout), planning.ended]);
 
       await using _counting = runOperator(kubeconfig, replicaCounter(readyReplicas));
-      const ichor = startIchor([...args, 'needed', '--yes', '--follow'], { ...workstation, echo: true });
+      const ichor = startIchor([...args, '--yes', '--follow'], { ...workstation, echo: true });
       stack.defer(() => ichor.kill9());
       const isPastIssuing = (): boolean => readAudit(directory.path).some(({ stage }) => stage === 'Rewriting');
       await waitFor('Rewriting', 3_600_000, () => isPastIssuing() || ichor.child.exitCode !== null, 1_000);

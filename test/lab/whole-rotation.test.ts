@@ -21,7 +21,7 @@ it('replaces all nine secrets of a lab with the built program, and leaves it hea
   await using _lab = { [Symbol.asyncDispose]: () => lab('down') };
   const before = await bundleIn(directory);
 
-  await ichor('cluster rotate --all --restart-policy needed --yes --follow --settle 1s');
+  await ichor('cluster rotate --all --yes --follow --settle 1s');
 
   expect(differingTargets(await bundleIn(directory), before)).toEqual(TARGETS);
   await ichor('cluster status --check');

@@ -39,12 +39,12 @@ async function readme(terminal: Terminal): Promise<Outputs> {
   const name = 'lab';
   await terminal.follow('ichor cluster import prod', { name, extra: '--talosconfig my-lab/talosconfig' });
   const extra = `--yes --follow ${SETTLE.extra}`;
-  await terminal.follow('ichor cluster rotate-ca prod --restart-policy needed', { name, extra });
+  await terminal.follow('ichor cluster rotate-ca prod', { name, extra });
   await terminal.follow('ichor cluster credentials prod --merge', { name });
   await terminal.follow('ichor cluster bundle-export prod', { name });
   await terminal.run('ichor lab down my-lab');
   await importLab(terminal);
-  await terminal.run('ichor cluster rotate --dir prod --all --restart-policy needed --yes', { ...SETTLE, exit: 5 });
+  await terminal.run('ichor cluster rotate --dir prod --all --yes', { ...SETTLE, exit: 5 });
   return { demo: await demo() };
 }
 
@@ -67,7 +67,7 @@ async function demo(): Promise<string> {
 async function firstRotation(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
   await terminal.follow('ichor etcd backup now --dir prod');
-  const rotate = 'ichor cluster rotate --dir prod --all --restart-policy needed';
+  const rotate = 'ichor cluster rotate --dir prod --all';
   const plan = await terminal.follow(`${rotate} --dry-run`);
   // Switch to a lab with one control plane, which prints the same hand-off and summary much sooner.
   await terminal.run('ichor lab down my-lab && rm -r prod');
@@ -89,7 +89,7 @@ async function leak(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor cluster clients --dir prod');
   await terminal.follow('ichor cluster access --dir prod');
   await terminal.follow('ichor etcd backup now --dir prod');
-  const rotated = await terminal.follow('ichor cluster rotate --dir prod --all --compromised --restart-policy needed', {
+  const rotated = await terminal.follow('ichor cluster rotate --dir prod --all --compromised', {
     extra: `--yes --follow ${SETTLE.extra}`,
   });
   await terminal.follow('ichor cluster credentials --dir prod --merge');
@@ -139,7 +139,7 @@ async function controller(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor cluster register prod --dir prod -n ichor-system --yes');
   await kubectl('wait taloscluster/prod --for=condition=Ready --timeout=5m');
   const registered = await kubectl('get talosclusters');
-  await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --restart-policy needed --dry-run');
+  await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --dry-run');
   const guide = await readFile(join(terminal.home, 'docs/guides/controller.md'), 'utf8');
   await terminal.run(/^kubectl [^\n]*<<EOF\n.*?\nEOF\n/ms.exec(guide)?.[0] ?? 'false');
   await kubectl(`wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=1h`);

@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../api/v1alpha1/index.ts';
 import { openEmbeddedStore } from '../../internal/store/index.ts';
 import { UnfinishedError } from './recorder.ts';
 import type { Recording } from './recording.ts';
@@ -41,7 +42,7 @@ export async function recordingFromTrail(directory: string, known: OfTheCluster)
       .sort((a, b) => (a.role === b.role ? (a.name < b.name ? -1 : 1) : a.role === 'controlplane' ? -1 : 1)),
     options: {
       targets: status.caRotation.targets,
-      restartWorkloads: spec.restartWorkloads,
+      restartWorkloads: restartPolicyOf(spec),
       rootCaBundle: spec.rootCaBundle ?? 'Publish',
       previousBundle: spec.previousBundle,
     },

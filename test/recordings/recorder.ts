@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { restartPolicyOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { targetsOf } from '../../internal/rotation/ca/needs.ts';
 import { configurationOf, readEnd } from './end.ts';
 import { type ObserverOptions, startObserver } from './observer.ts';
@@ -55,7 +55,7 @@ export async function startRecorder(options: RecorderOptions): Promise<Recorder>
         machines: machines.map(({ name, role }) => ({ name, role })),
         options: {
           targets: targetsOf({ operation, store: NOTHING }),
-          restartWorkloads: spec.restartWorkloads,
+          restartWorkloads: restartPolicyOf(spec),
           rootCaBundle: spec.rootCaBundle ?? 'Publish',
           previousBundle: spec.previousBundle,
         },

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CA_STAGES, CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { CA_STAGES, CA_TARGETS, RestartPolicy } from '../../api/v1alpha1/index.ts';
 
 /** The CAs in each part of a node's PKI, such as `apid serves`: `old`, `new`, `old new`, or `-` for none. */
 const Facts = z.record(z.string(), z.string());
@@ -61,7 +61,7 @@ const Recording_ = z.strictObject({
   machines: z.array(z.strictObject({ name: z.string(), role: z.enum(['controlplane', 'worker']) })),
   options: z.strictObject({
     targets: z.array(z.enum(CA_TARGETS)),
-    restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait']),
+    restartWorkloads: RestartPolicy,
     /**
      * Whether the root CA bundle was published. Recordings from before that feature omit this and replay with `Skip`.
      */

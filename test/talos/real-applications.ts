@@ -14,16 +14,38 @@ const VERSIONS = { vault: '2.0.1', traefik: '3.7.1', prometheus: '2.34.0' };
 /** Where the workloads of `real-applications.yaml` listen on the worker. */
 const PORTS = { vault: 8200, traefik: 8000, prometheus: 9090, caching: 9191, rereading: 9192 };
 
+export async function applicationImages(): Promise<string[]> {
+  await ensureTools(RIG_TOOLS);
+  return [await ensurePackagedImages(VERSIONS)];
+}
+
 /** Starts a control plane and a worker, with kube-proxy and the images of the applications. */
 export async function clusterForApplications(name: string): Promise<TalosCluster> {
-  await ensureTools(RIG_TOOLS);
-  const images = [await ensurePackagedImages(VERSIONS)];
+  const images = await applicationImages();
   return talosCluster({ name, controlPlanes: 1, workers: 1, images, patches: { controlPlane: [KUBE_PROXY_PATCH] } });
+}
+
+async function applyManifests(cluster: TalosCluster): Promise<void> {
+  succeeded('apply', await cluster.kubectl(['apply', '-f', join(import.meta.dirname, 'real-applications.yaml')]));
+}
+
+/** Installs the applications that Ichor can restart, and waits until Traefik and Prometheus answer. */
+export async function installDeployments(cluster: TalosCluster): Promise<void> {
+  await applyManifests(cluster);
+  succeeded('delete', await cluster.kubectl(['-n', 'apps', 'delete', 'statefulsets', '--all']));
+  await untilServing(cluster);
+}
+
+/** Publishes a pod named `before`, and waits until Traefik routes to it and Prometheus is ready. */
+export async function untilServing(cluster: TalosCluster): Promise<void> {
+  await publish(cluster, 'before');
+  await waitFor('Traefik', 300_000, () => call(cluster, 'traefik', '/before'), 2_000);
+  await waitFor('Prometheus', 300_000, () => call(cluster, 'prometheus', '/-/ready'), 2_000);
 }
 
 /** Applies the manifests, and enables Vault's Kubernetes auth with the token and `ca.crt` of its pod. */
 export async function installApplications(cluster: TalosCluster): Promise<void> {
-  succeeded('apply', await cluster.kubectl(['apply', '-f', join(import.meta.dirname, 'real-applications.yaml')]));
+  await applyManifests(cluster);
   await waitFor('Vault', 600_000, () => writeVault(cluster, 'sys/auth/kubernetes', { type: 'kubernetes' }), 2_000);
   await writeVault(cluster, 'auth/kubernetes/config', { kubernetes_host: 'https://10.96.0.1' });
   await writeVault(cluster, 'auth/kubernetes/role/client', {

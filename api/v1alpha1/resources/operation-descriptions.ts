@@ -38,7 +38,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.paused':
     'Stops the rotation after the current step. Ichor uncordons a node that it is draining, and finishes a reboot that has begun.',
   'spec.restartWorkloads':
-    'Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Needed (also those that may use the API; recommended), Rolling (all), Never, or Wait until their owners have restarted them.',
+    'Which workloads are restarted for a new Kubernetes CA or service-account key: Needed (those that may use the API; the default), System (only kube-proxy, CNI, DNS and CSR approvers), Rolling (all; the default after a leak, where System also means this), Never, or Wait until their owners have restarted them.',
   'spec.skipWorkloads':
     'Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.',
   'spec.rootCaBundle':

@@ -44,7 +44,6 @@ export const OperationResourceSpec = z.object({
   type: z.enum(Object.entries(TYPE_ALIASES).flat()),
   caRotation: spec.shape.caRotation.unwrap().extend({ targets: UniqueTargets.optional() }).optional(),
   paused: spec.shape.paused.default(false),
-  restartWorkloads: spec.shape.restartWorkloads.default('System'),
   previousBundle: spec.shape.previousBundle.default('Archive'),
 });
 export type OperationResourceSpec = z.infer<typeof OperationResourceSpec>;

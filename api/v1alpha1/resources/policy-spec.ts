@@ -118,7 +118,7 @@ export const RotationPolicySpec = z.object({
     .optional()
     .describe('Rotates CAs. The credentials hand-off still waits for a person.'),
   restartWorkloads: OperationResourceSpec.shape.restartWorkloads.describe(
-    'Passed to CA and service-account rotations.',
+    'Passed to CA and service-account rotations, whose default is Needed.',
   ),
   reboots: OperationResourceSpec.shape.reboots.describe('Passed to CA rotations.'),
   drainTimeoutSeconds: OperationResourceSpec.shape.drainTimeoutSeconds.describe(

@@ -379,8 +379,7 @@ spec:
                       maxLength: 32
                       pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
                 restartWorkloads:
-                  description: Passed to CA and service-account rotations.
-                  default: System
+                  description: Passed to CA and service-account rotations, whose default is Needed.
                   type: string
                   enum:
                     - Never

@@ -338,8 +338,7 @@ spec:
                   default: false
                   type: boolean
                 restartWorkloads:
-                  description: "Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Needed (also those that may use the API; recommended), Rolling (all), Never, or Wait until their owners have restarted them."
-                  default: System
+                  description: "Which workloads are restarted for a new Kubernetes CA or service-account key: Needed (those that may use the API; the default), System (only kube-proxy, CNI, DNS and CSR approvers), Rolling (all; the default after a leak, where System also means this), Never, or Wait until their owners have restarted them."
                   type: string
                   enum:
                     - Never
@@ -1184,6 +1183,8 @@ spec:
                           isFailing:
                             type: boolean
                           isPending:
+                            type: boolean
+                          isUnverified:
                             type: boolean
                           recheckAt:
                             type: string

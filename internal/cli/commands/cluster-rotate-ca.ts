@@ -36,7 +36,7 @@ Take an etcd snapshot first (ichor etcd backup now).
 
 Examples:
   ichor cluster rotate-ca --dir prod --dry-run
-  ichor cluster rotate-ca --dir prod --all --restart-policy needed
+  ichor cluster rotate-ca --dir prod --all
   ichor cluster rotate-ca --dir prod --ca talos --exclude-node w3`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [

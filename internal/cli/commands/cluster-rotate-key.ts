@@ -27,7 +27,7 @@ export const clusterRotateKey: Command = {
 Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.
 
 Examples:
-  ichor cluster rotate-key --dir prod --all --restart-policy needed
+  ichor cluster rotate-key --dir prod --all
   ichor cluster rotate-key --dir prod --resources configmaps --purge-history
   ichor cluster rotate-key --dir prod --if-older-than 2160h --yes`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
@@ -73,8 +73,7 @@ Examples:
     },
     {
       flags: '--restart-policy <policy>',
-      summary:
-        'which workloads to restart for a new service-account key (default: system, which is networking and DNS)',
+      summary: 'which workloads to restart for a new service-account key (default: needed)',
       choices: ['system', 'needed', 'rolling', 'never'],
     },
     SKIP_WORKLOAD_OPTION,

@@ -48,7 +48,7 @@ import { dryRunText } from './dry-run-text.ts';
 import { replaceExpired } from './expired.ts';
 import { afterInterim } from './interim.ts';
 import { notDue } from './not-due.ts';
-import { type Offer, offerBackup, offerDrain, offerRestarts } from './offers.ts';
+import { type Offer, offerBackup, offerDrain } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
 import { blockedJson, dryRunJson, planJson } from './plan-json.ts';
 import { planText, recapText } from './plan-text.ts';
@@ -262,7 +262,6 @@ async function start(
   const offer: Offer = async (question) =>
     !flag(invocation.options, 'yes') &&
     (await environment.ask?.confirm(`${heading}: ${question}`, undefined, true)) === true;
-  const spec = await offerRestarts(offer, plan, request);
   if (isAlone)
     await offerBackup(offer, plan, invocation, { store, view, clock: environment.clock, directory: cluster.directory });
   const { bundle, record } = await store.readState();
@@ -270,7 +269,7 @@ async function start(
   // record's new CA, which the bundle lacks.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
-  const created = await startOperation(store, { ...plan, spec }, name, {
+  const created = await startOperation(store, plan, name, {
     ...annotations,
     ...settleAnnotation(request.settleMs),
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),

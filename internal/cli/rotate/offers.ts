@@ -1,12 +1,11 @@
 import { join } from 'node:path';
-import type { OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { sealingKey } from '../../../pkg/bundle/index.ts';
 import { takeBackup } from '../../operations/backup/take.ts';
 import type { ClusterContext } from '../../operations/cluster-view.ts';
 import { changeSpec } from '../../operations/operations.ts';
 import { isFreshBackup } from '../../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
-import type { RotationRequest } from '../../operations/request.ts';
 import { isOutOfAttempts, timesText } from '../../rotation/drain/attempts.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { OpenedTarget } from '../open-target.ts';
@@ -14,21 +13,6 @@ import { announceActivity } from '../progress/activity.ts';
 
 /** Asks whether to take a recommended step. With `--yes`, the step is declined without a prompt. */
 export type Offer = (question: string) => Promise<boolean>;
-
-/**
- * Offers to restart the workloads that need it if the user chose no restart policy and the default would leave some on
- * the old CA.
- */
-export async function offerRestarts(
-  offer: Offer,
-  { spec, podsToRestart }: RotationPlan,
-  { given }: RotationRequest,
-): Promise<OperationSpec> {
-  const others = podsToRestart.filter(({ restartable, system }) => restartable && system === undefined);
-  if (given?.restartWorkloads !== undefined || spec.restartWorkloads === 'Rolling' || others.length === 0) return spec;
-  const question = `Also restart the other workloads that may use the API (at most ${others.length})? Recommended.`;
-  return (await offer(question)) ? { ...spec, restartWorkloads: 'Needed' } : spec;
-}
 
 /** Offers an etcd backup before a rotation that restarts API servers or reboots. If it fails, nothing starts. */
 export async function offerBackup(

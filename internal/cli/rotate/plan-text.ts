@@ -7,7 +7,6 @@ import { type Note, noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
 import { sourceLines } from '../../rotation/source/plan.ts';
 import { judged } from '../../rotation/workloads/plan.ts';
-import { restartsApplications } from '../../rotation/workloads/verdict.ts';
 import { accessLines, previewLines } from '../clients/text.ts';
 import { megabytes } from '../progress/activity-text.ts';
 import { duration } from '../progress/render.ts';
@@ -173,9 +172,7 @@ function timeLine({ value, spec }: RotationPlan): string {
   const extras = [
     stages.some(({ name }) => name === 'AwaitingCredentials') && 'the hand-off',
     spec.evacuationHook !== undefined && reboots.atMost > 0 && 'the evacuation hook',
-    keys &&
-      keys.tokenWaitMs > 0 &&
-      `up to ${duration(keys.tokenWaitMs)} for old tokens${restartsApplications(spec.restartWorkloads) ? '' : ' (--restart-policy needed shortens that)'}`,
+    keys && keys.tokenWaitMs > 0 && `up to ${duration(keys.tokenWaitMs)} for old tokens`,
   ].filter((each) => typeof each === 'string');
   return `About ${totalTime(value)} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;
 }

@@ -12,7 +12,7 @@ describe('readRequest, which parses the flags of a rotate command', () => {
     ['rotate-key', { all: true }, { keyRotation: { targets: ['etcd-encryption', 'service-account'] } }],
     ['rotate', { only: 'talos-token,etcd' }, { type: 'Rotation', rotation: { targets: ['etcd', 'talos-token'] } }],
   ])('builds the operation spec for the command %s with the options %j', (command, options, spec) => {
-    const defaults = { restartWorkloads: 'System', previousBundle: 'Archive' };
+    const defaults = { previousBundle: 'Archive' };
 
     expect(specOf(readRequest(command, options, '/home/me'))).toMatchObject({ ...defaults, ...spec });
   });

@@ -9,8 +9,8 @@ it.each([[{ reboots: 'Needed' }], [{}]])(
 
     expect(await operationSpec({}, { policy: { spec } }, { run: { kind: 'certificateAuthorities' } })).toStrictEqual({
       type: 'ca-rotation',
+      restartWorkloads: undefined,
       caRotation: { targets: ['etcd'] },
-      restartWorkloads: 'System',
       ...said,
     });
   },

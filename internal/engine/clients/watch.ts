@@ -1,6 +1,7 @@
 import {
   isAtLeast,
   type OperationStage,
+  restartPolicyOf,
   type TalosOperation,
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
@@ -176,8 +177,8 @@ function read(
 }
 
 function pauseMs({ spec, status }: TalosOperation, { tookMs }: Run): number {
-  // The wait to see which pods reread their tokens is short.
-  if (spec.restartWorkloads === 'Needed' && status.reason === 'AwaitingTokens' && !spec.waitForClientsSeconds)
+  // The logs show which pods reread their tokens, which ends the wait for them.
+  if (restartPolicyOf(spec) === 'Needed' && status.reason === 'AwaitingTokens' && !spec.waitForClientsSeconds)
     return PAUSE_MS.waitingAtMost;
   const isNeeded = spec.waitForClientsSeconds || spec.rotation?.compromised || status.stage === 'AwaitingCredentials';
   if (!isNeeded) return Math.max(PAUSE_MS.usual, Math.min(tookMs * SLOW_READ.factor, SLOW_READ.atMostMs));

@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { claimsOf, isTokenOf, Secret, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
 import type { OldTokens, TokenFile, TokenNode } from '../../rotation/keys/observation.ts';
@@ -42,7 +43,7 @@ async function readRenewals(
 ): Promise<Listed> {
   const { convergedAt } = operation.status.keyRotation ?? {};
   const key = record.known ? record.value?.keys['service-account'] : undefined;
-  if (operation.spec.restartWorkloads !== 'Needed' || !convergedAt || !key || !listed?.known) return listed;
+  if (restartPolicyOf(operation.spec) !== 'Needed' || !convergedAt || !key || !listed?.known) return listed;
   const tokens = listed.value;
   const cache = caches.get(memory);
   const renewed = cache?.convergedAt === convergedAt ? cache.renewed : new Map<string, number>();

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { restartPolicyOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   groupPodOwners,
   isRestartAfter,
@@ -49,7 +49,7 @@ export async function readOldTokens(
       createdUntil: parseTime(signingSince) ?? Number.POSITIVE_INFINITY,
       startedAt: Date.parse(metadata.creationTimestamp),
       excluded: spec.excludeNodes,
-      withFiles: spec.restartWorkloads === 'Needed' && convergedAt !== undefined,
+      withFiles: restartPolicyOf(spec) === 'Needed' && convergedAt !== undefined,
     }),
     listTokenSecrets(client),
   ]);
@@ -67,7 +67,7 @@ export async function readOldTokens(
       entry.workload = { ...entry.workload, ...(hasBegun ? withoutHabit : facts) };
     }
   }
-  const policy = convergedAt === undefined ? 'Never' : spec.restartWorkloads;
+  const policy = convergedAt === undefined ? 'Never' : restartPolicyOf(spec);
   const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
   // The certain restarts go first.
   entries.sort((a, b) => Number('tokenHabit' in a.workload) - Number('tokenHabit' in b.workload));

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { restartPolicyOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { hasStartedSince, type KubeClient, listPodOwners, mayPredate, type PodGroup } from '../../../pkg/kube/index.ts';
 import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
@@ -80,7 +80,8 @@ export async function readStaleWorkloads(
     entry.workload = { ...factsOf(group), pods: group.pods.length, newestPodAt };
   }
   const changedAt = (namespace: string): number => trustedSince(query, namespace);
-  const { restartWorkloads: policy, excludeNodes: excluded, skipWorkloads: skipped } = query.operation.spec;
+  const policy = restartPolicyOf(query.operation.spec);
+  const { excludeNodes: excluded, skipWorkloads: skipped } = query.operation.spec;
   const { operation, now, aheadMs } = query;
   const skewMs = aheadMs + CLOCKS_APART_MS;
   const stopped = lastStopped(query.operation, requests);

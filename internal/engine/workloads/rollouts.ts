@@ -1,4 +1,4 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { RestartPolicy } from '../../../api/v1alpha1/index.ts';
 import {
   type CoveringBudget,
   coveringBudgets,
@@ -35,7 +35,7 @@ export interface Entry {
 
 /** The input for reading workloads' rollouts. Times are on the operation's clock, in ms since the epoch. */
 export interface RolloutQuery extends ProgressQuery, OperationMoment {
-  readonly policy: OperationSpec['restartWorkloads'];
+  readonly policy: RestartPolicy;
   /** The time from which new pods in a namespace get the new CA, or a token of the new service-account key. */
   readonly changedAt: (namespace: string) => number;
   readonly requests: RestartRequests;

@@ -1,4 +1,4 @@
-import type { TalosOperation, WorkloadRecord } from '../../../api/v1alpha1/index.ts';
+import { restartPolicyOf, type TalosOperation, type WorkloadRecord } from '../../../api/v1alpha1/index.ts';
 import {
   controllerOf,
   groupPodOwners,
@@ -22,6 +22,7 @@ import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import { hasFailed, type WorkloadState } from '../../rotation/outcomes/outcome.ts';
 import { countBefore, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
 import { type PodSecret, switchOf } from '../../rotation/outcomes/switches.ts';
+import { isUnlistedUnverified } from '../../rotation/outcomes/unverified.ts';
 import { recordsOf } from '../../rotation/workloads/records.ts';
 import { isStorage } from '../../rotation/workloads/steps.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
@@ -169,6 +170,7 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
   const left = oldPods.length > 0 && {
     procedure: facts.procedure,
     ...(verdict === 'yours' && { leftBecause: reason }),
+    ...(verdict === 'yours' && !recorded && isUnlistedUnverified(operation, facts.owner) && { isUnverified: true }),
   };
   const counted = pods.some(({ isKeptRunning }) => isKeptRunning) ? countBefore(query, recorded, pods) : undefined;
   const readyBefore = isDisplaced ? counted || 1 : counted;
@@ -191,9 +193,9 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
 
 /** Whether a workload was found to use the API earlier, by a log that may be gone now. */
 function wasAffected({ spec }: TalosOperation, record: WorkloadRecord | undefined): boolean {
-  if (record?.action !== 'Left')
+  if (record?.action !== 'Left' && !record?.isUnverified)
     return (record?.silentPrograms ?? record?.silentPods ?? record?.hasOldCa) !== undefined;
-  return record.outcome !== undefined || spec.restartWorkloads === 'Needed';
+  return record.outcome !== undefined || restartPolicyOf(spec) === 'Needed';
 }
 
 function isOlder({ oldestStartAt }: PodGroup, { metadata }: TalosOperation): boolean {

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import {
   isKubeError,
   type KubeClient,
@@ -56,7 +57,7 @@ export class Survey {
   ): Promise<(pods: PodGroup) => WorkloadFacts> {
     const { operation, change } = query;
     // Under another policy, the use of the API only shortens the owner's list. A leak response does not wait for that.
-    const isAsked = operation.spec.restartWorkloads === 'Needed' || (change !== 'key' && !isUrgent(operation));
+    const isAsked = restartPolicyOf(operation.spec) === 'Needed' || (change !== 'key' && !isUrgent(operation));
     const needsRoles = isAsked && groups.some(({ system }) => system === undefined);
     if (needsRoles) {
       this.#logs ??= this.#readLogs(query);

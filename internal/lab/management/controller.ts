@@ -53,10 +53,7 @@ export async function startLabController(
   const server = stack.use(await serveManagement(api, { context: CONTEXT, namespace }));
   await keepOutOfGit(directory, { ignore: [`${MANAGEMENT_KUBECONFIG}*`, 'lab/ui.key*'], plain: [] });
   await writePrivate(kubeconfig, server.kubeconfig);
-  await writePrivate(
-    example,
-    stringify(operationManifest('rotate-all', { type: 'rotation', restartWorkloads: 'Needed' })),
-  );
+  await writePrivate(example, stringify(operationManifest('rotate-all', { type: 'rotation' })));
 
   const access = ['--kubeconfig', kubeconfig, '--context', CONTEXT, '-n', namespace];
   // Prefer the lab's own address, where no other program takes the controller's ports while it restarts.

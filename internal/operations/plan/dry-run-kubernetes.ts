@@ -1,4 +1,4 @@
-import type { CaTarget, OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { CaTarget, RestartPolicy, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   cordonNode,
   createRootCaPolicy,
@@ -37,7 +37,7 @@ export interface KubeDryRunResult {
 /** Options for the dry run of the Kubernetes changes. */
 export interface KubeDryRunOptions {
   readonly view: Pick<ClusterView, 'session' | 'controlPlanes'>;
-  readonly request: { readonly targets: readonly CaTarget[] } & Pick<OperationSpec, 'restartWorkloads'>;
+  readonly request: { readonly targets: readonly CaTarget[]; readonly restartWorkloads: RestartPolicy };
   readonly plan: { readonly podsToRestart: readonly PlannedWorkload[] } & Pick<
     CaPlan,
     'skipsDrain' | 'publishesRootCaBundle'

@@ -1,4 +1,4 @@
-import { isCaTarget, KEY_STEPS } from '../../../api/v1alpha1/index.ts';
+import { isCaTarget, KEY_STEPS, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
 import { withDryRun } from '../../../pkg/kube/index.ts';
 import { type RenderOptions, renderJoinSecrets, renderStage } from '../../../pkg/machineconfig/index.ts';
@@ -72,7 +72,7 @@ export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promi
   }
   const kubernetes = await checkKubernetes({
     view: cluster.view,
-    request: { targets: value.targets.filter(isCaTarget), restartWorkloads: spec.restartWorkloads },
+    request: { targets: value.targets.filter(isCaTarget), restartWorkloads: restartPolicyOf(spec) },
     plan: { ...value.ca, podsToRestart: workloads },
     operation: observation.operation,
     now: cluster.clock.now(),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { anObservation } from '../../../test/builders/rotation.ts';
 import { waitingStatus } from './escalate.ts';
-import { hurryingResponse } from './hurry.ts';
+import { asHurried, hurryingResponse } from './hurry.ts';
 
 const ahead = anObservation({ stage: 'Dropping' }).operation;
 const admitted = waitingStatus(ahead, { aborts: false, text: 'Ichor finishes it first.' });
@@ -21,4 +21,23 @@ it.each([
   expect(await hurryingResponse({ listOperations: async () => [response] }, ahead)).toBe(
     hurries ? response : undefined,
   );
+});
+
+it.each([
+  [undefined, undefined, 'Rolling'],
+  ['System', undefined, 'Rolling'],
+  [undefined, 'Needed', 'Needed'],
+  ['Needed', undefined, 'Needed'],
+  ['Never', undefined, 'Never'],
+])('finishes a key rotation under %s, for a leak response under %s, with %s', async (own, theirs, policy) => {
+  const spec = { ...ahead.spec, type: 'Rotation', rotation: {}, restartWorkloads: own };
+  const response = {
+    metadata: {},
+    spec: { rotation: { compromised: true }, restartWorkloads: theirs },
+    status: admitted,
+  };
+
+  const hurried = await asHurried({ listOperations: async () => [response] }, { ...ahead, spec });
+
+  expect(hurried.spec.restartWorkloads).toBe(policy);
 });

@@ -73,7 +73,7 @@ function withoutWaits(spec: OperationSpec, response: OperationSpec): Partial<Ope
       keyRotation: { ...spec.keyRotation, oldTokens: 'Invalidate', awaitApproval: false, tokenOverlapSeconds: 0 },
     }),
     ...(spec.restartWorkloads === 'Wait' && { restartWorkloads: policy }),
-    // Pods whose tokens become invalid need a restart.
-    ...(hasKeys && spec.restartWorkloads === 'System' && { restartWorkloads: policy }),
+    // Pods whose tokens become invalid need a restart, even those that the default leaves to their owner.
+    ...(hasKeys && (spec.restartWorkloads ?? 'System') === 'System' && { restartWorkloads: policy }),
   };
 }

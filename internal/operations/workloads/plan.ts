@@ -1,4 +1,4 @@
-import type { OperationSpec, TalosOperation, Target } from '../../../api/v1alpha1/index.ts';
+import { type RestartPolicy, restartPolicyOf, type TalosOperation, type Target } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import {
   type CoveringBudget,
@@ -23,8 +23,6 @@ import { isRestartedBy } from '../../rotation/workloads/model.ts';
 import { type PlannedWorkload, restartNotes } from '../../rotation/workloads/plan.ts';
 import { isUnaffected, verdictOf } from '../../rotation/workloads/verdict.ts';
 import type { ClusterView } from '../cluster-view.ts';
-
-type Policy = OperationSpec['restartWorkloads'];
 
 const CHECKS_AT_ONCE = 8;
 
@@ -55,7 +53,7 @@ export async function planWorkloads(
       const factsOf = await survey.read(client, { operation: surveyed, now, planes, change }, all);
       // A survey without a session skips the logs. The roles alone decide no verdict, but bound what `Needed` saves.
       const sparingOf =
-        spec.rotation?.compromised && spec.restartWorkloads === 'Rolling'
+        spec.rotation?.compromised && restartPolicyOf(spec) === 'Rolling'
           ? await new Survey().read(client, { operation: asNeeded, now, change }, all).catch(() => factsOf)
           : factsOf;
       const facts = new Map(
@@ -65,7 +63,7 @@ export async function planWorkloads(
         ]),
       );
       const known = stale.map((each) => ({ ...each, ...facts.get(each.owner) }));
-      return inspect(client, spec.restartWorkloads, known, { now, operation, leavesUnready: !changesRootCa });
+      return inspect(client, restartPolicyOf(spec), known, { now, operation, leavesUnready: !changesRootCa });
     });
     const unread =
       survey.unreadLogs.length > 0 &&
@@ -101,7 +99,7 @@ export interface RestartDryRunResult {
 /** Checks each workload that the policy selects, and has the API server and its webhooks validate the restart. */
 export async function dryRunRestarts(
   client: KubeClient,
-  policy: Policy,
+  policy: RestartPolicy,
   workloads: readonly PlannedWorkload[],
   now: number,
 ): Promise<RestartDryRunResult[]> {
@@ -118,7 +116,7 @@ export async function dryRunRestarts(
 /** For each workload that the policy selects, adds how it would be restarted and what would prevent or undo that. */
 async function inspect(
   client: KubeClient,
-  policy: Policy,
+  policy: RestartPolicy,
   workloads: readonly PlannedWorkload[],
   { now, operation, leavesUnready }: Pick<Subject, 'now' | 'operation' | 'leavesUnready'>,
 ): Promise<readonly PlannedWorkload[]> {

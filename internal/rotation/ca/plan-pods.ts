@@ -1,10 +1,10 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { type RestartPolicy, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { anyTarget, type Context } from '../context.ts';
 import { drainsNodes } from '../drain/policy.ts';
 import { type Draft, type Note, notes, type Rank } from '../notes.ts';
 import { mayReboot } from '../reboot/need.ts';
 
-const RESTARTS: Readonly<Record<OperationSpec['restartWorkloads'], readonly [Rank, string]>> = {
+const RESTARTS: Readonly<Record<RestartPolicy, readonly [Rank, string]>> = {
   System: [
     'background',
     'Ichor restarts kube-proxy, the CNI, DNS and CSR approvers. Any other pod that reads ca.crt only at startup loses API access in Issuing unless it is restarted.',
@@ -40,7 +40,7 @@ export function podNotes(context: Context): Note[] {
   const changesRootCa = anyTarget(context, (target) => target.needs.Pending?.includes('rootCaBundle') === true);
   return [
     ...(changesRootCa
-      ? [...bundleNotes(context), ...notes(...RESTARTS[observation.operation.spec.restartWorkloads])]
+      ? [...bundleNotes(context), ...notes(...RESTARTS[restartPolicyOf(observation.operation.spec)])]
       : []),
     ...notes('check', mayReboot(context.targets) && !drainsNodes(observation) && WITHOUT_DRAIN),
   ];

@@ -1,4 +1,4 @@
-import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
+import { type KeyRotationStatus, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import type { Decision } from '../decision.ts';
 import { act, blockedBy } from '../decision.ts';
 import { someNames } from '../names.ts';
@@ -39,7 +39,7 @@ export function hasBrokenPods({ observation, shared }: KeyContext, { unready }: 
  * never a network workload.
  */
 export function unreadyWorkloads({ observation }: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
-  if (!restartsApplications(observation.operation.spec.restartWorkloads)) return [];
+  if (!restartsApplications(restartPolicyOf(observation.operation.spec))) return [];
   return holders.filter(({ pods, unready, system }) => unready?.pods === pods && system !== 'network');
 }
 
@@ -53,7 +53,7 @@ export function brokenWorkloads(context: KeyContext, holders: readonly TokenHold
  * because it may still call the API with the token that it has read.
  */
 export function awaitedHolders(context: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
-  const isNeeded = context.observation.operation.spec.restartWorkloads === 'Needed';
+  const isNeeded = restartPolicyOf(context.observation.operation.spec) === 'Needed';
   const broken = brokenWorkloads(context, holders);
   return holders.filter((each) => !broken.includes(each) || (isNeeded && each.keepsRunning));
 }
@@ -64,7 +64,7 @@ export function awaitedHolders(context: KeyContext, holders: readonly TokenHolde
  * rollout and exhaust its disruption budget. Ready pods are restarted as usual.
  */
 export function replaceFailedPods(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
-  const policy = context.observation.operation.spec.restartWorkloads;
+  const policy = restartPolicyOf(context.observation.operation.spec);
   // Find a workload whose failed pods may be deleted. One that is paused or uses OnDelete never matches, because a new
   // pod could run a template that its owner is holding back.
   const holder = holders.find(

@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
@@ -57,7 +58,7 @@ function tokenNotes(context: KeyContext): Note[] {
   const unready = unreadyWorkloads(context, holders).map(({ owner }) => owner);
   const issuer = unpublishedIssuer(context);
   const [invalidates, swaps] = [context.spec.oldTokens === 'Invalidate', swapsSigner(context)];
-  const policy = operation.spec.restartWorkloads;
+  const policy = restartPolicyOf(operation.spec);
   const ownSigners = [context.observation.bundleSigner, ...(context.observation.store.strays ?? [])];
   return [
     ...notes(
@@ -92,7 +93,7 @@ function tokenNotes(context: KeyContext): Note[] {
       !swaps &&
         !restartsApplications(policy) && [
           'So do the tokens that a workload requests itself, as Calico, Istio and Vault clients do, unless it is restarted.',
-          'Use --restart-policy needed or --wait-for-clients.',
+          'Leave out --restart-policy, or use --wait-for-clients.',
         ],
     ),
     ...notes(

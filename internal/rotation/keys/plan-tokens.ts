@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { type Note, notes } from '../notes.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
 import { isSkippedBy, workloadNames } from '../workloads/names.ts';
@@ -14,7 +15,7 @@ export function plannedTokenWait(
 ): { readonly ms: number; readonly notes: Note[] } {
   const { observation, spec, targets, shared } = context;
   const { operation, tokens } = observation;
-  const isNeeded = operation.spec.restartWorkloads === 'Needed';
+  const isNeeded = restartPolicyOf(operation.spec) === 'Needed';
   const facts = new Map(surveyed.map((each) => [each.owner, each]));
   const holders = tokens?.known && spec.oldTokens !== 'Invalidate' ? awaitedHolders(context, tokens.value.holders) : [];
   const staying = holders.filter((holder) => {

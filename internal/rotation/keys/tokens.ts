@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { type Settings, settledSince, timestamp } from '../context.ts';
 import { act, blockedBy, countDown, type Decision } from '../decision.ts';
 import { hold } from '../hold.ts';
@@ -6,7 +7,7 @@ import { forHeldWorkloads } from '../remedies/workloads.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
 import { isSkippedBy } from '../workloads/names.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
-import { isCoveredBy, verdictOf } from '../workloads/verdict.ts';
+import { isCoveredBy, restartsApplications, verdictOf } from '../workloads/verdict.ts';
 import {
   awaitedHolders,
   blockOnBroken,
@@ -135,13 +136,14 @@ function notRestarted(
   holders: readonly TokenHolder[],
   held: readonly StaleWorkload[],
 ): StaleWorkload[] {
-  const policy = observation.operation.spec.restartWorkloads;
+  const policy = restartPolicyOf(observation.operation.spec);
   return holders
     .filter((each) => spec.oldTokens === 'Invalidate' || isCoveredBy(policy, each))
     .flatMap((each) => {
       const { verdict, reason } = verdictOf(observation.operation.spec, each);
       if (verdict === 'unaffected') return [];
-      const isSpecial = verdict === 'yours' && (each.isSkipped || each.procedure !== undefined);
+      const isSpecial =
+        verdict === 'yours' && (each.isSkipped || each.procedure !== undefined || restartsApplications(policy));
       const stuck = held.find(({ owner }) => owner === each.owner);
       // The same restart by hand would fail too, or override a budget.
       if (stuck !== undefined) return { procedure: 'fix-first' as const, ...stuck };

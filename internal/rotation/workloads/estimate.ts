@@ -1,4 +1,4 @@
-import type { OperationSpec, OperationStage } from '../../../api/v1alpha1/index.ts';
+import { type OperationSpec, type OperationStage, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { TARGETS } from '../ca/targets/index.ts';
 import type { Settings } from '../context.ts';
 import { changesSigner } from '../keys/targets.ts';
@@ -27,7 +27,7 @@ export function plannedRestarts(
   workloads: readonly PlannedWorkload[],
 ): { readonly times: RestartTimes; readonly notes: Note[] } {
   const times = restartTimes(spec, settings, plan, workloads);
-  if (spec.restartWorkloads !== 'Rolling') return { times, notes: [] };
+  if (restartPolicyOf(spec) !== 'Rolling') return { times, notes: [] };
   const needed = workloads.filter(({ mayBeSpared }) => !mayBeSpared);
   const savedMs =
     totalOf(times) - totalOf(restartTimes({ ...spec, restartWorkloads: 'Needed' }, settings, plan, needed));
@@ -47,7 +47,7 @@ function restartTimes(
   { targets, ca, compromised }: Plan,
   workloads: readonly PlannedWorkload[],
 ): RestartTimes {
-  const selected = workloads.filter((each) => isRestartedBy(spec.restartWorkloads, each));
+  const selected = workloads.filter((each) => isRestartedBy(restartPolicyOf(spec), each));
   const ms = roundMs(selected, settings);
   const changesRootCa = ca?.targets.some(({ name }) => TARGETS[name].published === 'client');
   const hasBundle = ca?.publishesRootCaBundle === true;
@@ -63,7 +63,7 @@ function restartTimes(
 /** Under `Needed`, Ichor first waits to see which applications reread their tokens. */
 function tokenCheckMs(spec: OperationSpec, settings: Settings, workloads: readonly PlannedWorkload[]): number {
   const isChecked =
-    spec.restartWorkloads === 'Needed' &&
+    restartPolicyOf(spec) === 'Needed' &&
     spec.keyRotation?.oldTokens !== 'Invalidate' &&
     workloads.some((each) => each.system === undefined && !isUnaffected(each));
   return isChecked ? Math.min(EVIDENCE_MS, settings.tokenWaitLimitMs ?? EVIDENCE_MS) : 0;

@@ -2,6 +2,7 @@ import {
   type CaRotationStatus,
   isAtLeast,
   type OperationSpec,
+  restartPolicyOf,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { isBlocked } from '../queue.ts';
@@ -38,7 +39,7 @@ export function leftToOwners({ spec, status }: TalosOperation, stale: readonly S
 
 /** Whether the policy waits for this workload's restart, so that its owner needs the step even if it is unaffected. */
 function holdsRotation(spec: OperationSpec, workload: StaleWorkload): boolean {
-  if (spec.restartWorkloads === 'Wait') return !workload.isSkipped;
+  if (restartPolicyOf(spec) === 'Wait') return !workload.isSkipped;
   const { verdict, isAwaited = false } = verdictOf(spec, workload);
   return !spec.rotation?.compromised && (verdict === 'restart' || isAwaited);
 }

@@ -1,4 +1,4 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { RestartPolicy } from '../../../api/v1alpha1/index.ts';
 import { verdictOf, type WorkloadFacts } from './verdict.ts';
 
 /** A workload with pods that started before a change of the Kubernetes CA or the service-account key. */
@@ -80,7 +80,7 @@ export interface RestartEffect {
 }
 
 /** Whether Ichor restarts this workload under the given policy. */
-export function isRestartedBy(policy: OperationSpec['restartWorkloads'], facts: WorkloadFacts): boolean {
+export function isRestartedBy(policy: RestartPolicy, facts: WorkloadFacts): boolean {
   return verdictOf({ restartWorkloads: policy }, facts).verdict === 'restart';
 }
 

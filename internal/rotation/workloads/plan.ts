@@ -1,4 +1,4 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { type OperationSpec, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { type Draft, type Note, notes } from '../notes.ts';
 import { isRestartedBy, type StaleWorkload } from './model.ts';
 import { workloadNames } from './names.ts';
@@ -56,7 +56,7 @@ const NEEDED = { restartWorkloads: 'Needed' } as const;
 /** A workload that the policy neither restarts nor waits for is the owner's only if it may need the restart. */
 function plannedVerdict(spec: Spec, workload: PlannedWorkload): Verdict {
   const found = verdictOf(spec, workload);
-  const isLeft = found.verdict === 'yours' && !found.isAwaited && spec.restartWorkloads !== 'Wait';
+  const isLeft = found.verdict === 'yours' && !found.isAwaited && restartPolicyOf(spec) !== 'Wait';
   return isLeft && isUnaffected(workload) ? verdictOf(NEEDED, workload) : found;
 }
 
@@ -68,7 +68,8 @@ export function idleOptionWarnings(
   { changesRootCa, changesSigner, reboots }: WorkloadEffects,
 ): string[] {
   return [
-    (restartsApplications(restartWorkloads) || restartWorkloads === 'Wait') &&
+    restartWorkloads !== undefined &&
+      (restartsApplications(restartWorkloads) || restartWorkloads === 'Wait') &&
       !(changesRootCa || changesSigner) &&
       `The restart policy ${restartWorkloads.toLowerCase()} has no effect: only the Kubernetes CA and the service-account key need restarts.`,
     skipWorkloads.length > 0 &&
@@ -83,7 +84,7 @@ export function idleOptionWarnings(
 
 /** Which workloads the policy restarts, which it cannot, and which it leaves out. */
 export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: readonly PlannedWorkload[]): Note[] {
-  const policy = spec.restartWorkloads;
+  const policy = restartPolicyOf(spec);
   if (policy === 'Never' || policy === 'Wait') return [];
   const selected = workloads.filter((each) => isRestartedBy(policy, each));
   const held = workloads.flatMap((each) => {
@@ -115,7 +116,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       policy === 'System' &&
         !workloads.some(({ system }) => system === 'network') && [
           'The restart policy system matches no CNI or kube-proxy.',
-          'If the cluster has one, use --restart-policy needed.',
+          'If the cluster has one, leave out --restart-policy.',
         ],
     ),
     ...notes(
@@ -123,7 +124,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       policy === 'Rolling' && selected.length === 0 && 'The restart policy rolling matches no workload.',
       skipped.length > 0 && [
         `These workloads are not restarted, and lose API access in Issuing if they read ca.crt only at startup: ${workloadNames(skipped, 12)}.`,
-        'Use --restart-policy needed (recommended).',
+        'Leave out --restart-policy to restart them.',
       ],
       down.length > 0 &&
         `These workloads are down for a moment at each restart, one at a time: ${workloadNames(down)}.`,

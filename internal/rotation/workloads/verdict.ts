@@ -1,4 +1,4 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { type RestartChoice, type RestartPolicy, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { isStorage, type Procedure } from './steps.ts';
 import type { TokenHabit } from './token-habit.ts';
 
@@ -33,8 +33,6 @@ export interface Verdict {
   readonly isAwaited?: true;
 }
 
-type Policy = OperationSpec['restartWorkloads'];
-
 const API_USE = {
   role: 'its service account has a role',
   request: 'the audit log shows that it calls the API',
@@ -50,7 +48,8 @@ const SYSTEM = {
 } as const;
 
 /** The verdict on a workload that has the old Kubernetes CA or a token of the old key. */
-export function verdictOf({ restartWorkloads: policy }: { restartWorkloads: Policy }, facts: WorkloadFacts): Verdict {
+export function verdictOf(spec: RestartChoice, facts: WorkloadFacts): Verdict {
+  const policy = restartPolicyOf(spec);
   const { system, usesApi = 'unknown', obstacle, managedBy } = facts;
   const yours = (reason: string): Verdict => ({ verdict: 'yours', reason });
   const isSparing = policy === 'Needed' && system === undefined;
@@ -81,11 +80,11 @@ function whySpared({ usesApi, procedure, tokenHabit }: WorkloadFacts): string | 
 }
 
 /** Whether the policy is about this workload at all, whoever restarts it. */
-export function isCoveredBy(policy: Policy, { system }: Pick<WorkloadFacts, 'system'>): boolean {
+export function isCoveredBy(policy: RestartPolicy, { system }: Pick<WorkloadFacts, 'system'>): boolean {
   return restartsApplications(policy) || (policy === 'System' && system !== undefined);
 }
 
 /** Whether the policy restarts more than networking, DNS and approvers. */
-export function restartsApplications(policy: Policy): boolean {
+export function restartsApplications(policy: RestartPolicy): boolean {
   return policy === 'Rolling' || policy === 'Needed';
 }

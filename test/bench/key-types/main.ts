@@ -32,7 +32,7 @@ interface Row {
   readonly program: string;
 }
 
-const ROTATE = 'cluster rotate --all --yes --follow --settle 1s --restart-policy needed';
+const ROTATE = 'cluster rotate --all --yes --follow --settle 1s';
 const REPORT_USAGE = `data:text/javascript,process.on('exit', () => {
   const { user, system } = process.cpuUsage();
   process.stderr.write('cpu=' + (user + system));

@@ -13,8 +13,7 @@ Ichor is built from the last commit. Needs Linux, root, Go and the git history.
   leak-busy            the same with 50 requests a second and docs/examples/graceful-api-server.yaml
   far                  leak, with 850 Secrets in an etcd of 140 MB, from 80 ms and 50 Mbit/s away
   large                the encryption key of a single node with ten times those Secrets
-  two-cas-default      rotate-ca: the Talos and Kubernetes CAs
-  two-cas              the same with --restart-policy needed
+  two-cas              rotate-ca: the Talos and Kubernetes CAs
   talosctl             the same with talosctl rotate-ca
 
 By default the first four run once and the last two three times, which takes about 95 minutes.

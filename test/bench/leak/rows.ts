@@ -54,8 +54,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'leak-busy': { args: LEAK, isBusy: true },
   far: { args: LEAK, fill: 1, link: { roundTripMs: 80, megabits: 50 } },
   large: { args: ['--only', 'etcd-encryption'], fill: 10, isSingle: true },
-  'two-cas': { command: 'rotate-ca', args: ['--restart-policy', 'needed'] },
-  'two-cas-default': { command: 'rotate-ca', args: [] },
+  'two-cas': { command: 'rotate-ca', args: [] },
   talosctl: {},
 };
 

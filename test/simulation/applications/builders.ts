@@ -5,8 +5,9 @@ import type { AppSpec, ClientSpec } from './world/model.ts';
 export const WATCH: ClientSpec = { calls: 'watch', every: 300, token: 'quickly', ca: 'quickly' };
 export const POLL: ClientSpec = { ...WATCH, calls: 'poll', every: 15 };
 
-export const CA = '--only kubernetes';
-export const KEY = '--only service-account --restart-policy needed';
+/** A new Kubernetes CA, for which no application restarts. */
+export const CA = '--only kubernetes --restart-policy system';
+export const KEY = '--only service-account';
 export const REBOOTS = '--only etcd';
 
 export function anApp(more: Partial<AppSpec>): AppSpec {

@@ -155,7 +155,7 @@ const PINS: Readonly<Record<string, Pin>> = {
   'a drained replica does not return, and the rotation after an abort counts the rest': {
     scenario: aScenario(
       '1+1',
-      '--only kubernetes,etcd',
+      '--only kubernetes,etcd --restart-policy system',
       { kind: 'StatefulSet', replicas: 3, containers: [[WATCH]] },
       { seed: 3246, mishap: { what: 'no-return', stage: 'Pending', seconds: 0 }, onBlock: 'start-again' },
     ),
@@ -193,7 +193,7 @@ const PINS: Readonly<Record<string, Pin>> = {
         timesOf(failure, '[$] ichor operation abort')[0],
   },
   'a Recreate Deployment recovers after the plan': {
-    scenario: aScenario('1+0', '--only kubernetes,service-account --restart-policy needed', {
+    scenario: aScenario('1+0', '--only kubernetes,service-account', {
       replicas: 3,
       strategy: 'Recreate',
       past: 'sick-replica',
@@ -207,7 +207,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       seed: 1177,
       controlPlanes: 3,
       workers: 0,
-      flags: '--only kubernetes --restart-policy needed',
+      flags: '--only kubernetes',
       apps: [
         {
           name: 'alder',

@@ -54,8 +54,8 @@ export function plainScenarioOf(seed: number, only?: string): Scenario {
   const [controlPlanes, workers] = weighted(random, size).split('+').map(Number);
   const policy = weighted(random, { system: 4, needed: targets.includes('service-account') ? 16 : 2, rolling: 1 });
   const more = weighted(random, { none: 23, '--compromised': 1, '--drain never': targets.includes('etcd') ? 1 : 0 });
-  // A leak response refuses `system`, and has a default of its own.
-  const hasPolicy = targets !== 'etcd' && !(policy === 'system' && more === '--compromised');
+  // `needed` is the default. A leak response refuses `system`, and has a default of its own.
+  const hasPolicy = targets !== 'etcd' && policy !== (more === '--compromised' ? 'system' : 'needed');
   const apps: AppSpec[] = [];
   for (const name of NAMES.slice(0, random.between(2, 4))) {
     const app = drawApp(random, name, controlPlanes, workers);

@@ -50,19 +50,18 @@ describe('ichor cluster rotate', () => {
     await expectNewJoinSecrets(cluster);
   });
 
-  it.each([
-    ['rotate --only kubernetes', true, 'Needed'],
-    ['rotate --only kubernetes', false, 'System'],
-    ['rotate-ca --ca kubernetes', true, 'Needed'],
-  ])('asks whether to restart applications (command: %s, answer: %s, policy: %s)', async (line, answer, policy) => {
-    const cluster = await aCluster(1, { workers: 1 }, { answers: [true, answer] });
+  it.each(['rotate --only kubernetes', 'rotate-ca --ca kubernetes'])(
+    'neither asks for nor stores a restart policy (command: %s)',
+    async (line) => {
+      const cluster = await aCluster(1, { workers: 1 }, { answers: [true, false] });
 
-    const { questions } = await cluster.ichor(`cluster ${line} --settle 1s`);
+      const { questions } = await cluster.ichor(`cluster ${line} --settle 1s`);
 
-    expect(questions[1]).toContain('Also restart the other workloads');
-    const [file] = readdirSync(join(cluster.path, 'operations')).filter((name) => name.endsWith('.yaml'));
-    expect(cluster.read(`operations/${file}`)).toContain(`restartWorkloads: ${policy}`);
-  });
+      expect(questions.join()).not.toContain('workloads');
+      const [file] = readdirSync(join(cluster.path, 'operations')).filter((name) => name.endsWith('.yaml'));
+      expect(cluster.read(`operations/${file}`)).not.toContain('restartWorkloads');
+    },
+  );
 
   it('keeps the new join secrets, and rolls the keys back, when it is aborted', async () => {
     const cluster = await aCluster(1, { workers: 1 });

@@ -147,7 +147,7 @@ function upText(status: LabStatus): string {
     ...(status.controller === undefined
       ? [
           'Rehearse a rotation, open a shell, list the faults, or stop the lab:',
-          `  ichor cluster rotate --all --restart-policy needed --follow --settle 2s --dir ${directory}`,
+          `  ichor cluster rotate --all --follow --settle 2s --dir ${directory}`,
         ]
       : [
           ...controllerLines(status.controller, status.bootSeconds),

@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
 import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { unreadable } from '../../hold.ts';
@@ -14,7 +15,7 @@ import { workloadsListed } from './workloads-listed.ts';
  * root CA bundle, in Issuing without it. A workload that cannot be restarted blocks only after the others are done.
  */
 export function workloadsRestarted(context: Context): Decision | undefined {
-  const policy = context.observation.operation.spec.restartWorkloads;
+  const policy = restartPolicyOf(context.observation.operation.spec);
   if (policy === 'Never' || (context.stage !== 'Issuing' && bundleInUse(context.observation) === undefined))
     return undefined;
   // With `Wait`, users restart the workloads themselves. They get the list at the hand-off, so do not wait before it.

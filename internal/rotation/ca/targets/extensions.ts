@@ -1,4 +1,4 @@
-import { type TalosOperation, targetsOfOperation } from '../../../../api/v1alpha1/index.ts';
+import { restartPolicyOf, type TalosOperation, targetsOfOperation } from '../../../../api/v1alpha1/index.ts';
 import { restartsApplications } from '../../workloads/verdict.ts';
 
 /**
@@ -6,10 +6,9 @@ import { restartsApplications } from '../../workloads/verdict.ts';
  * published. Every such server has a role, so the restarts for the Kubernetes CA include it.
  */
 export function coversExtensions(operation: TalosOperation): boolean {
-  const { restartWorkloads, rootCaBundle } = operation.spec;
   return (
-    restartsApplications(restartWorkloads) &&
-    rootCaBundle !== 'Skip' &&
+    restartsApplications(restartPolicyOf(operation.spec)) &&
+    operation.spec.rootCaBundle !== 'Skip' &&
     targetsOfOperation(operation).includes('kubernetes')
   );
 }

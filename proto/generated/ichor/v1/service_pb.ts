@@ -425,7 +425,8 @@ export type CreateOperationRequest = Message<"ichor.v1.CreateOperationRequest"> 
   sourceFingerprint: string;
 
   /**
-   * `System`, `Needed` (recommended), `Rolling`, `Wait` or `Never`. `restart_workloads` means `Rolling`.
+   * `Needed` (the default), `System`, `Rolling` (the default after a leak), `Wait` or `Never`.
+   * `restart_workloads` means `Rolling`.
    *
    * @generated from field: string restart_policy = 11;
    */

@@ -1,3 +1,4 @@
+import { restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
 import { servingIssuer } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
 import type { SimPod } from '../../../../internal/simulator/workloads.ts';
@@ -37,7 +38,7 @@ export function oldCaDistrusted(): Checker {
   const loaded = new Map<string, string>();
   const applies = ({ scenario, latest: { spec } }: Moment): boolean =>
     spec.rotation?.compromised === true &&
-    spec.restartWorkloads === 'Rolling' &&
+    restartPolicyOf(spec) === 'Rolling' &&
     scenario.targets.includes('kubernetes');
   const trusts = (uid: string, ca: Fingerprint): boolean => printsIn(loaded.get(uid) ?? '').includes(ca);
   return {
