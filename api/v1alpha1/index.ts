@@ -109,6 +109,7 @@ export {
   awaitsOutcomes,
   failingWorkloads,
   MAX_WORKLOAD_RECORDS,
+  openWorkloads,
   WORKLOAD_OUTCOMES,
   type WorkloadOutcome,
   type WorkloadOutcomes,

@@ -45,6 +45,8 @@ export const WorkloadRecord = z.strictObject({
   isFailing: z.boolean().optional(),
   /** Whether it is unknown only because it is too early to tell. */
   isPending: z.boolean().optional(),
+  /** Whether the rotation left it to its owner, and it has not restarted, worked or been dismissed since. */
+  isUnverified: z.boolean().optional(),
   /** When a pending outcome is expected. */
   recheckAt: Timestamp.optional(),
   /** Whether the reason is that pods are not ready. */
@@ -80,6 +82,8 @@ export const WorkloadRow = WorkloadRecord.pick({ owner: true, action: true, left
   isFailing: z.boolean(),
   /** Whether it is too early to tell. The note then says when to check again. */
   isPending: z.boolean().optional(),
+  /** Whether it is unknown for good, although the rotation left it to its owner. The check then does not pass. */
+  isUnverified: z.boolean().optional(),
   /** Whether it is down or cut off, and its owner has dismissed the alarm. */
   isDismissed: z.boolean().optional(),
   /** How to dismiss its alarm, as a sentence. */
@@ -109,6 +113,11 @@ interface WithOutcomes {
 /** The workloads of an operation that failed the last check. */
 export function failingWorkloads({ status }: WithOutcomes): WorkloadRecord[] {
   return status?.caRotation.workloads?.filter(({ isFailing }) => isFailing) ?? [];
+}
+
+/** The workloads of an operation that are failing, or that it left to their owner and that are not known to work. */
+export function openWorkloads({ status }: WithOutcomes): WorkloadRecord[] {
+  return status?.caRotation.workloads?.filter(({ isFailing, isUnverified }) => isFailing || isUnverified) ?? [];
 }
 
 /** Whether an operation is complete, and it is too early to say that it broke no workload. */

@@ -1,4 +1,4 @@
-import { failingWorkloads } from '../../api/v1alpha1/index.ts';
+import { openWorkloads } from '../../api/v1alpha1/index.ts';
 import { type PolicyClusterStatus, RUN_KINDS } from '../../api/v1alpha1/resources/index.ts';
 import { dueRotations } from './due.ts';
 import { type PolicyAction, type PolicyDecision, type PolicyObservation, type Tracked, waiting } from './model.ts';
@@ -53,7 +53,7 @@ function prunes({ policy }: PolicyObservation, { cluster }: Tracked): PolicyActi
     completed
       .filter((operation) => kindsOf(operation).includes(kind))
       .slice(0, -policy.spec.historyLimit)
-      .filter((operation) => failingWorkloads(operation).length === 0)
+      .filter((operation) => openWorkloads(operation).length === 0)
       .map((operation): PolicyAction => ({ kind: 'prune', cluster: cluster.name, operation })),
   );
 }

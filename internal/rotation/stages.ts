@@ -9,6 +9,7 @@ import { hold } from './hold.ts';
 import { approveNodes } from './membership/approvals.ts';
 import { merged } from './merged.ts';
 import { switchNoted } from './outcomes/switches.ts';
+import { leftUnverified } from './outcomes/unverified.ts';
 import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';
 import { sourceIsUsable } from './source/gate.ts';
@@ -47,7 +48,8 @@ function leave(context: Context, current: OpenStage): Decision {
   const next = stagesFor(context).find((stage) => !isAtLeast(current, stage));
   if (next !== undefined) return awaitClients(context.observation, next) ?? enter(context, next);
   const message = context.tracks.map((track) => track.outcome(context)).join('; ');
-  return act({ kind: 'enter-stage', stage: 'Done' }, 'Completed', message);
+  const after = leftUnverified(context.observation.operation);
+  return act({ kind: 'enter-stage', stage: 'Done' }, 'Completed', message, after && { after });
 }
 
 /**

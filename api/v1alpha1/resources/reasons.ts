@@ -4,6 +4,8 @@ export const RESOURCE_REASONS = {
   NeedsAttention: 'The cluster has a finding. See `status.findings` and `status.next`.',
   CheckingWorkloads:
     'A rotation has completed, and it is too early to tell whether its workloads work. No action is needed.',
+  UnverifiedWorkloads:
+    'A rotation left a workload to you, and it is not known to work. Restart it, or dismiss it as the message says.',
   WorkloadFailing: 'A workload fails after a rotation. `ichor cluster status` gives its step.',
   NoFailingWorkload: 'No workload is known to fail after a rotation.',
   StatusStale: 'No controller replica has read the cluster recently. Check that one is ready, and read its log.',

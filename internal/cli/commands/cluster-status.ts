@@ -8,7 +8,11 @@ export const clusterStatus: Command = {
   options: [
     ...TARGET_OPTIONS,
     { flags: '-v, --verbose', summary: 'also show raw errors, and the findings that follow from another' },
-    { flags: '--check', summary: 'exit with code 11 on any finding or a certificate near expiry' },
+    {
+      flags: '--check',
+      summary:
+        'exit with code 11 on any finding or a certificate near expiry, and with 12 while a workload is pending or unverified',
+    },
     { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
     {
       flags: '--metrics-file <file>',

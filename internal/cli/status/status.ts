@@ -77,7 +77,9 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   ];
   await output.result({ ...status, cordoned: undefined, otherCas: undefined, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';
-  return live.cluster === null ? 'unreachable' : 'ok';
+  if (live.cluster === null) return 'unreachable';
+  const isUnsettled = status.workloads?.items.some(({ isPending, isUnverified }) => isPending || isUnverified);
+  return failed && isUnsettled ? 'incomplete' : 'ok';
 }
 
 interface Status extends ClusterStatus {

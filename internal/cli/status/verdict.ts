@@ -1,5 +1,6 @@
 import type { ClusterStatus } from '../../operations/status/status.ts';
 import { someNames } from '../../rotation/names.ts';
+import { workloadNames } from '../../rotation/workloads/names.ts';
 
 type Judged = Pick<ClusterStatus, 'findings' | 'machines' | 'cordoned' | 'operation' | 'workloads' | 'next'>;
 
@@ -15,6 +16,8 @@ export function healthLine(
   if (findings.length > 0) return "The cluster's health is unknown: part of it could not be checked.";
   const { items = [] } = workloads ?? {};
   if (items.some(({ isPending }) => isPending)) return "The cluster's health is not known yet: a verdict is pending.";
+  const unverified = items.filter(({ isUnverified }) => isUnverified).map(({ owner }) => owner);
+  if (unverified.length > 0) return `The cluster's health is unknown: ${workloadNames(unverified, 3)} may not work.`;
   const unready = machines.filter(({ node }) => node !== 'Ready').map(({ name }) => name);
   const unproven = items.filter(({ outcome }) => outcome !== 'Working').length;
   const are = (names: readonly string[], state: string): string | false =>

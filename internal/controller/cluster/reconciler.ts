@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { awaitsOutcomes, failingWorkloads } from '../../../api/v1alpha1/index.ts';
+import { awaitsOutcomes, failingWorkloads, openWorkloads } from '../../../api/v1alpha1/index.ts';
 import {
   BUNDLE_EXPORTED_ANNOTATION,
   EXPORT_RECEIPTS_ANNOTATION,
@@ -73,6 +73,7 @@ function inputsOf({ clusters, machines, operations }: ControllerContext, cluster
       each.status?.remedies && each.status.reason,
       each.status?.keyRotation?.targetKey,
       failingWorkloads(each).length,
+      openWorkloads(each).length,
       awaitsOutcomes(each),
     ])
     .map((parts) => JSON.stringify(parts));

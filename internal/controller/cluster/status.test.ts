@@ -99,3 +99,14 @@ it.each([
     expect([healthyVerdict(nodes, readyVerdict(nodes, [])).status, workloadsVerdict(nodes).status]).toEqual(expected);
   },
 );
+
+it('leaves Healthy unknown for an unverified workload, and names it', () => {
+  const workloads = { items: [{ owner: 'shop/StatefulSet/db', outcome: 'Unknown', isUnverified: true }] };
+  const nodes = { machines: [], assessment: { workloads, findings: [] } };
+
+  expect(healthyVerdict(nodes, readyVerdict(nodes, []))).toMatchObject({
+    status: 'Unknown',
+    reason: 'UnverifiedWorkloads',
+    message: expect.stringContaining('shop/db'),
+  });
+});

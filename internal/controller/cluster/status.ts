@@ -4,6 +4,7 @@ import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import type { Exposure } from '../../engine/leaks/exposure.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { unverifiedText } from '../../rotation/outcomes/unverified.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
 import type { ObjectName } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
@@ -88,8 +89,8 @@ export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict
 }
 
 /**
- * The Healthy condition, which is True only for a ready cluster with no finding and no pending outcome. Unreadable
- * nodes are ignored during an operation, because it restarts nodes, and blocks if one stays down.
+ * The Healthy condition, which is True only for a ready cluster with no finding and no pending or unverified outcome.
+ * Unreadable nodes are ignored during an operation, because it restarts nodes, and blocks if one stays down.
  */
 export function healthyVerdict(nodes: Nodes, ready: Verdict): Verdict {
   if (ready.status === 'False') return ready;
@@ -99,10 +100,13 @@ export function healthyVerdict(nodes: Nodes, ready: Verdict): Verdict {
   );
   if (findings.length > 0) return verdict('False', 'NeedsAttention', firstFew(findings));
   if (ready.status !== 'True') return ready;
-  const pending = nodes.assessment?.workloads?.items.filter(({ isPending }) => isPending) ?? [];
-  if (pending.length === 0) return verdict('True', 'Healthy', 'every node was read, and there is no finding');
-  const names = firstFew(pending.map(({ owner }) => shownName(owner)));
-  return verdict('Unknown', 'CheckingWorkloads', `it is too early to tell whether these workloads work: ${names}`);
+  const items = nodes.assessment?.workloads?.items ?? [];
+  const pending = firstFew(items.filter(({ isPending }) => isPending).map(({ owner }) => shownName(owner)));
+  if (pending !== '')
+    return verdict('Unknown', 'CheckingWorkloads', `it is too early to tell whether these workloads work: ${pending}`);
+  const unverified = unverifiedText({ items });
+  if (unverified !== undefined) return verdict('Unknown', 'UnverifiedWorkloads', unverified);
+  return verdict('True', 'Healthy', 'every node was read, and there is no finding');
 }
 
 /** The WorkloadsFailing condition. A canary's soak counts from its last transition, which other findings do not move. */

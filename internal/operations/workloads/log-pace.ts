@@ -1,10 +1,10 @@
-import { awaitsOutcomes, failingWorkloads, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { awaitsOutcomes, openWorkloads, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 
 const SHORTEST_MS = 20_000;
 
 const HOUR_MS = 3_600_000;
 
-/** The pause between two reads, by the time since the rotation: while a workload fails or is pending, and otherwise. */
+/** The pause between two reads, by the time since the rotation: while a workload fails, is pending or is unverified, and otherwise. */
 const PAUSES_MS = {
   pods: { urgent: () => 0, idle: (ageMs: number) => Math.min(ageMs / 2, 12 * HOUR_MS) },
   logs: {
@@ -40,7 +40,7 @@ export class LogPace {
     const keyOf = ({ metadata }: TalosOperation): string => `${what} ${metadata.uid}`;
     const isDue = operations.some((each) => {
       const { completedAt = '', caRotation } = each.status;
-      const isUrgent = !caRotation.workloadCheck?.judged || awaitsOutcomes(each) || failingWorkloads(each).length > 0;
+      const isUrgent = !caRotation.workloadCheck?.judged || awaitsOutcomes(each) || openWorkloads(each).length > 0;
       const pauseMs = PAUSES_MS[what][isUrgent ? 'urgent' : 'idle'](now - Date.parse(completedAt));
       return Math.abs(now - (this.#readAt.get(keyOf(each)) ?? -Infinity)) >= pauseMs;
     });

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   awaitsOutcomes,
-  failingWorkloads,
   MAX_WORKLOAD_RECORDS,
+  openWorkloads,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { OnActivity } from '../../engine/activity.ts';
@@ -70,7 +70,7 @@ export async function judgeWorkloads(context: OutcomeContext, all: readonly Talo
   return { operations: await Promise.all(judged) };
 }
 
-/** The latest rotation of the CA and of the key speak for the pods of earlier ones, except for their alarms. */
+/** The latest rotation of the CA and of the key speak for the pods of earlier ones, except for their open workloads. */
 function relevant(all: readonly TalosOperation[]): TalosOperation[] {
   const done = all
     .filter(({ status }) => status.stage === 'Done')
@@ -80,7 +80,7 @@ function relevant(all: readonly TalosOperation[]): TalosOperation[] {
     done.find(({ status }) => status.caRotation.targets.includes('kubernetes')),
     done.find(({ status }) => status.keyRotation?.signingSince !== undefined),
   ];
-  return done.filter((each) => latest.includes(each) || awaitsOutcomes(each) || failingWorkloads(each).length > 0);
+  return done.filter((each) => latest.includes(each) || awaitsOutcomes(each) || openWorkloads(each).length > 0);
 }
 
 function judgedOf({ status }: TalosOperation): 'Pods' | 'Logs' | undefined {

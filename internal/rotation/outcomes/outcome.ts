@@ -80,12 +80,13 @@ export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord 
   // An annotation that kept Ichor from restarting the workload says nothing about the harm that followed.
   const wasSkipped = hasSkipAnnotation && (record.outcome === undefined ? action !== 'Restarted' : record.wasSkipped);
   const isDismissed = hasSkipAnnotation && !wasSkipped;
+  const isUnverified = record.isUnverified && oldPods.length > 0;
   const recheckAt = waitMs && new Date(Math.ceil((moment.now + waitMs) / MINUTE_MS) * MINUTE_MS).toISOString();
   return {
     ...judged,
     ...(readyBefore !== undefined && { readyBefore }),
     ...present({ apiVersion, wasSkipped }),
-    ...(!isDismissed && { ...present({ isFailing }), ...(recheckAt && { isPending: true, recheckAt }) }),
+    ...(!isDismissed && { ...present({ isFailing, isUnverified }), ...(recheckAt && { isPending: true, recheckAt }) }),
     ...(hasHabits && oldPods.length > 0 && remembered(silences.map(({ program }) => program))),
   };
 }

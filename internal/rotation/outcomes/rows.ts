@@ -42,11 +42,11 @@ export function countsText({ counts }: WorkloadOutcomes): string {
   return `Workloads: ${present.map((each) => `${counts[each]} ${OUTCOME_WORDS[each]}`).join(', ')}.`;
 }
 
-/** Sorts by outcome. Within one, failures come first, then pending verdicts, and then those that need more than a plain rollout. */
+/** Sorts by outcome. Within one, failures come first, then pending and unverified ones, and then those that need more than a plain rollout. */
 export function worstFirst<T extends WorkloadRecord>(records: readonly T[]): T[] {
   const rank = ({ outcome = 'Unknown' }: T): number => WORKLOAD_OUTCOMES.indexOf(outcome);
-  const urgency = ({ isFailing, isPending, procedure }: T): number =>
-    isFailing ? 0 : isPending ? 1 : procedure ? 2 : 3;
+  const urgency = ({ isFailing, isPending, isUnverified, procedure }: T): number =>
+    [isFailing, isPending, isUnverified, procedure, true].findIndex(Boolean);
   return records.toSorted((a, b) => rank(a) - rank(b) || urgency(a) - urgency(b));
 }
 
@@ -54,13 +54,15 @@ function rowOf(record: WorkloadRecord & { readonly operation: string }): Workloa
   const { owner, action, leftBecause, outcome, reason = '', isFailing = false, operation } = record;
   if (outcome === undefined) return [];
   const { command, note } = stepFor(record);
-  const dismissal = isFailing && dismissalOf(record);
+  const isUnverified = record.isUnverified && !isFailing && !record.isPending;
+  const dismissal = (isFailing || isUnverified) && dismissalOf(record);
   const optional = {
     ...(leftBecause && { leftBecause }),
     ...(command && { command }),
     ...(note && { note }),
     ...(dismissal && { dismissal }),
     ...(record.isPending && { isPending: true }),
+    ...(isUnverified && { isUnverified }),
     ...(hasFailed(record) && !isFailing && { isDismissed: true }),
   };
   return [{ owner, action, outcome, reason, isFailing, ...optional, operation }];

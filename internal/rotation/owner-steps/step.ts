@@ -1,5 +1,6 @@
 import type { TalosOperation, WorkloadOutcomes } from '../../../api/v1alpha1/index.ts';
 import { countsText, OUTCOME_WORDS, outcomesOf } from '../outcomes/rows.ts';
+import { unverifiedText } from '../outcomes/unverified.ts';
 import { type StaleWorkloads, staleWorkloadsOf, stepLine } from '../workloads/listed.ts';
 import { shownName } from '../workloads/names.ts';
 
@@ -54,7 +55,10 @@ export function outcomeSteps(outcomes: WorkloadOutcomes, stale: StaleWorkloads |
     ? `Some may not have loaded the new Kubernetes CA. ${stale.advice}`
     : outcomes.counts.Unknown > 0 && 'A pod that still uses an old token gets 401 until you restart it.';
   return [
-    { text: [countsText(outcomes), advice].filter(Boolean).join(' '), workloads: { total: items.length, items } },
+    {
+      text: [countsText(outcomes), advice, unverifiedText(outcomes)].filter(Boolean).join(' '),
+      workloads: { total: items.length, items },
+    },
   ];
 }
 

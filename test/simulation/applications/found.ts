@@ -25,6 +25,11 @@ export const SAMPLE: Readonly<Record<string, Scenario>> = {
     strategy: 'OnDelete',
     containers: [[{ ...POLL, token: 'never' }]],
   }),
+  'a workload that Ichor cannot restart calls rarely, and reads its CA once': aScenario('1+0', '--only kubernetes', {
+    kind: 'StatefulSet',
+    strategy: 'OnDelete',
+    containers: [[{ ...POLL, every: 2_400, ca: 'never' }]],
+  }),
   'two of three replicas share a node': aScenario('1+1', REBOOTS, { kind: 'StatefulSet', replicas: 3 }, { seed: 28 }),
 };
 
@@ -120,7 +125,7 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     seed: 1005,
     controlPlanes: 3,
     workers: 1,
-    flags: '--only service-account,etcd --restart-policy needed',
+    flags: '--only service-account,etcd',
     apps: [
       {
         name: 'alder',
@@ -159,7 +164,7 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     mishap: { what: 'failed-repair', stage: 'Done', seconds: 73 },
     onBlock: 'skip',
   },
-  'a workload of which only the leader is ready must restart': aScenario('1+0', `${CA} --restart-policy needed`, {
+  'a workload of which only the leader is ready must restart': aScenario('1+0', '--only kubernetes', {
     replicas: 2,
     readiness: 'leader',
     strategy: 'Recreate',

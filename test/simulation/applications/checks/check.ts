@@ -92,6 +92,12 @@ export const isSkipped = ({ typed }: Scene, app: App): boolean => names(typed.jo
 /** A leak response has rules of its own. */
 export const isLeakResponse = ({ typed }: Scene): boolean => typed.includes('--compromised');
 
+/** The restart policy that the owner named last, or else the default. */
+export function policyOf(scene: Scene): string {
+  const at = scene.typed.lastIndexOf('--restart-policy');
+  return at < 0 ? (isLeakResponse(scene) ? 'rolling' : 'needed') : scene.typed[at + 1];
+}
+
 /** How many pods of use an application would have, if nothing more happened to it. */
 export function soundCount(app: App): number {
   const sick = livePods(app).filter(isSick);

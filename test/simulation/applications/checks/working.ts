@@ -1,11 +1,15 @@
+import { SKIP_RESTART_ANNOTATION } from '../../../../api/v1alpha1/index.ts';
 import { type App, type Client, clientsOf, servingCount } from '../world/model.ts';
-import { type Check, type Fail, isSkipped, rowOf, type Scene, type Status } from './check.ts';
+import { type Check, type Fail, isSkipped, policyOf, rowOf, type Scene, type Status } from './check.ts';
 
 export function describe({ spec }: App, { container, spec: { calls, every, token, ca } }: Client): string {
   return `container ${container} of ${spec.name} (${calls} ${every} s; rereads its token ${token}, its CA ${ca})`;
 }
 
-/** W2: a workload that Ichor calls working, or spares, is as ready as before and reaches the API. */
+/**
+ * W2: a workload that Ichor calls working, or spares, is as ready as before and reaches the API. Under a default policy,
+ * so does one that it has left to its owner if the check passes, unless the owner has skipped or dismissed it.
+ */
 export function workingIsTrue(scene: Scene, fail: Fail): Check {
   const before = new Map(scene.apps.map((app) => [app, servingCount(app)]));
 
@@ -19,10 +23,17 @@ export function workingIsTrue(scene: Scene, fail: Fail): Check {
       if (shown) fail('W2 working means connected', `${describe(app, shown)} is cut off, but "${row.reason}"`);
     }
     if (row === undefined && shown) fail('W2 a workload that is cut off is listed', describe(app, shown));
+    if (lost.length > 0) judgeLoss(status, app, `${describe(app, lost[0])} is cut off`);
+  }
+
+  function judgeLoss(status: Status, app: App, cutOff: string): void {
+    const [row, policy] = [rowOf(status, app), policyOf(scene)];
     const isOwners =
       row?.leftBecause !== undefined || (row?.action === 'Left' && row.note !== undefined) || isSkipped(scene, app);
-    if (scene.typed.includes('needed') && lost.length > 0 && !isOwners)
-      fail('W2 a spared workload keeps the API', `${describe(app, lost[0])} is cut off`);
+    if (policy === 'needed' && !isOwners) fail('W2 a spared workload keeps the API', cutOff);
+    const isAccepted = isSkipped(scene, app) || SKIP_RESTART_ANNOTATION in app.annotations;
+    if (['needed', 'rolling'].includes(policy) && isOwners && status.passes && !isAccepted)
+      fail('W2 the check fails while a workload that Ichor left is cut off', `${cutOff}, but "${row?.reason}"`);
   }
 
   return {

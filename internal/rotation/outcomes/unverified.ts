@@ -1,0 +1,42 @@
+import {
+  restartPolicyOf,
+  SKIP_RESTART_ANNOTATION,
+  type TalosOperation,
+  type WorkloadOutcomes,
+} from '../../../api/v1alpha1/index.ts';
+import type { StatusPatch } from '../decision.ts';
+import { isSkippedBy, workloadNames } from '../workloads/names.ts';
+import { recordsOf } from '../workloads/records.ts';
+import { restartsApplications } from '../workloads/verdict.ts';
+
+/**
+ * Marks, as a rotation completes, the workloads that it has left to their owner. An owner who named a workload in
+ * `skipWorkloads`, or chose a policy that restarts no application, expects no proof that it works.
+ */
+export function leftUnverified(operation: TalosOperation): StatusPatch | undefined {
+  const { spec, status } = operation;
+  if (!restartsApplications(restartPolicyOf(spec))) return undefined;
+  const stale = new Set(status.caRotation.staleWorkloads?.owners);
+  const workloads = recordsOf(operation).map((record) => {
+    const isLeft = record.action === 'Left' || record.leftBecause !== undefined || stale.has(record.owner);
+    return isLeft && !isSkippedBy(spec.skipWorkloads, record.owner) ? { ...record, isUnverified: true } : record;
+  });
+  return workloads.some(({ isUnverified }) => isUnverified) ? { workloads } : undefined;
+}
+
+/** The same mark for a workload that did not fit in the operation's list of those that it has left. */
+export function isUnlistedUnverified({ spec, status: { caRotation } }: TalosOperation, owner: string): boolean {
+  const { staleWorkloads: { total = 0, owners = [] } = {}, workloads = [], workloadCheck } = caRotation;
+  const isMarked = workloadCheck?.judged === undefined && workloads.some(({ isUnverified }) => isUnverified);
+  return isMarked && total > owners.length && !isSkippedBy(spec.skipWorkloads, owner);
+}
+
+/** Names the unverified workloads and the ways out, in two or three sentences. `undefined` if there are none. */
+export function unverifiedText({ items }: Pick<WorkloadOutcomes, 'items'>): string | undefined {
+  const rows = items.filter(({ isUnverified }) => isUnverified);
+  if (rows.length === 0) return undefined;
+  const again = rows.some(({ dismissal }) => dismissal === undefined)
+    ? ' If it has that annotation already, remove it, run the status, and add it again.'
+    : '';
+  return `Unverified: ${workloadNames(rows.map(({ owner }) => owner))}. The check does not pass until each restarts or is seen to call the API, or you annotate it with ${SKIP_RESTART_ANNOTATION}=true.${again}`;
+}
