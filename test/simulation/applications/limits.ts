@@ -1,4 +1,4 @@
-import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import { anApp, aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
 import { CORPUS } from './corpus/stored.ts';
 import { DRAIN_PINS } from './drain-limits.ts';
 import { type Pin, pin, timesOf, told } from './pin.ts';
@@ -37,14 +37,21 @@ function lostCount(failure: Finding, calls: ClientSpec['calls'], container: numb
   return timesOf(failure, `${client} loses`).length - timesOf(failure, `${client} regains`).length;
 }
 
+/** A workload that Ichor leaves to its owner. */
+const LEFT = { kind: 'StatefulSet', strategy: 'OnDelete' } as const;
+const CHECK_PASSES = 'W2 the check fails while a workload that Ichor left is cut off';
+const RARE_TOKEN = { containers: [[POLL, { ...POLL, every: 2_400, token: 'never' }]] } as const;
+
 const PINS: Readonly<Record<string, Pin>> = {
   'a rare caller caches its token under the user agent of one that rereads': {
-    scenario: aScenario('1+0', KEY, {
-      past: 'young',
-      strategy: 'Recreate',
-      containers: [[POLL, { ...POLL, every: 2_400, token: 'never' }]],
-    }),
-    rules: ['W2 working means connected', 'W2 a spared workload keeps the API'],
+    scenario: {
+      ...aScenario('1+0', KEY, {}),
+      apps: [
+        anApp({ ...RARE_TOKEN, past: 'young', strategy: 'Recreate' }),
+        anApp({ ...RARE_TOKEN, ...LEFT, name: 'birch' }),
+      ],
+    },
+    rules: ['W2 working means connected', 'W2 a spared workload keeps the API', CHECK_PASSES],
     when: (failure) =>
       failure.scenario.flags.includes('service-account') &&
       failure.message.includes('(poll 2400 s; rereads its token never') &&
@@ -56,14 +63,17 @@ const PINS: Readonly<Record<string, Pin>> = {
     when: (failure) => isBesidePollerThatWorks(failure) && failure.message.includes(' is Unknown'),
   },
   'a rare caller caches its CA under the user agent of one that rereads': {
-    scenario: CORPUS.get('mixed-55'),
-    rules: ['W2 working means connected'],
+    scenario: aScenario('1+0', '--only kubernetes', {
+      ...LEFT,
+      containers: [[POLL, { ...POLL, every: 2_400, ca: 'never' }]],
+    }),
+    rules: ['W2 working means connected', CHECK_PASSES],
     when: (failure) =>
       /\(poll 2400 s; .* its CA never\).* called the API since the Kubernetes CA/.test(failure.message) &&
       containerOf(failure).some(({ calls, ca }) => calls !== 'start' && ca !== 'never'),
   },
   'one of two pollers under one user agent is cut off until it rereads its token': {
-    scenario: CORPUS.get('mixed-34'),
+    scenario: { ...CORPUS.get('mixed-34'), flags: `${KEY} --skip-workload apps/cedar` },
     rules: ['W3 a lost API raises an alarm'],
     when: (failure) =>
       /\(poll \d+ s; rereads its token slowly/.test(failure.message) &&
@@ -71,7 +81,20 @@ const PINS: Readonly<Record<string, Pin>> = {
       keepsPolling(containerOf(failure)),
   },
   'a watcher recovers, and only one of two pollers under one user agent stays cut off': {
-    scenario: CORPUS.get('mixed-32'),
+    scenario: aScenario('1+0', `${KEY} --skip-workload apps/alder`, {
+      ...LEFT,
+      past: 'young',
+      containers: [
+        [
+          { ...POLL, every: 30 },
+          { ...POLL, every: 30, token: 'never' },
+        ],
+        [
+          { ...WATCH, token: 'slowly' },
+          { ...POLL, leads: true },
+        ],
+      ],
+    }),
     rules: ['W3 an alarm stays'],
     when(failure) {
       const [{ name, containers }] = failure.apps;
@@ -87,11 +110,11 @@ const PINS: Readonly<Record<string, Pin>> = {
   'the log loses the habit of a poller beside a watcher that works': {
     scenario: aScenario(
       '1+0',
-      CA,
-      { containers: [[WATCH, { ...POLL, ca: 'never' }]] },
+      '--only kubernetes',
+      { ...LEFT, containers: [[WATCH, { ...POLL, ca: 'never' }]] },
       { mishap: { what: 'rollover', stage: 'Issuing', seconds: 15 } },
     ),
-    rules: ['W2 working means connected'],
+    rules: ['W2 working means connected', CHECK_PASSES],
     when: (failure) =>
       losesLogAtSwitch(failure) &&
       /\(poll .* its CA never\)/.test(failure.message) &&
