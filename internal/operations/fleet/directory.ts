@@ -153,12 +153,12 @@ async function takeSurvey(
   try {
     using view = createClusterView(ports);
     const { machines, drift, incomplete, operation, findings, next: step } = await clusterStatus({ ...ports, view });
-    const nodes = machines.map(({ name, role, address, version, problem, node }) => ({
+    const nodes = machines.map(({ name, role, address, version, problem, node, unhealthy }) => ({
       name,
       role,
       address,
       talosVersion: version ?? '',
-      problem: problem ?? (node === 'Ready' ? '' : node),
+      problem: problem ?? unhealthy ?? (node === 'Ready' ? '' : node),
       unreachable: problem?.startsWith('unreachable: ') === true,
     }));
     // Count unready nodes only outside an operation, which restarts nodes and itself reports those that stay down.
