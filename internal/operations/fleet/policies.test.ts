@@ -27,6 +27,10 @@ it.each([
   expect(findingsByCluster([policy]).get('ichor/prod').nextRunAt).toBe(expected);
 });
 
+it('shows no next run for a missing cluster', () => {
+  expect(overview(aPolicy({}, { name: 'porod' })).clusters[0].nextRunAt).toBeUndefined();
+});
+
 it('names a missing cluster beside one that exists', () => {
   expect(overview(aPolicy()).problem).toBe('');
   expect(overview(aPolicy({ clusters: { names: ['prod', 'porod'] } })).problem).toMatch(/does not exist: porod$/);

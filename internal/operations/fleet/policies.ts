@@ -37,7 +37,7 @@ export function policyOverview(policy: RotationPolicy, hasCluster: (name: string
       ...{ name: entry.name, state: entry.state, reason: entry.reason, message: entry.message, pair: entry.pair },
       operation: entry.current?.state === 'Claimed' ? '' : (entry.current?.operation ?? ''),
       lastRunAt: lastRunOf(spec, [entry]),
-      nextRunAt: nextRunOf(policy, entry),
+      nextRunAt: hasCluster(entry.name) ? nextRunOf(policy, entry) : undefined,
       pendingApproval: approvalOn(policy, entry),
     })),
   };

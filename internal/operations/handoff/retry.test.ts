@@ -37,6 +37,15 @@ describe('retryHandoff, which retries API calls during a hand-off', () => {
     assert.deepEqual(tries, [0, 1, 3, 7, 15, 30, 45]);
   });
 
+  it('names the API server, and advises no power-on, if only that does not answer', async () => {
+    const options = { clock: createManualClock(), onWaiting: () => undefined, patienceMs: 0 };
+
+    await assert.rejects(
+      retryHandoff(() => Promise.reject(kubeError('unreachable')), options, 'cp2'),
+      { message: /the API server on cp2 is down/, advice: /^Try again when it answers/ },
+    );
+  });
+
   it('waits for the longer of its backoff and the delay that the server requests', async () => {
     const clock = createManualClock();
     const errors = [20_000, 500, undefined].map((asked) => kubeError('too-many-requests', 429, asked));

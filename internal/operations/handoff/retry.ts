@@ -42,12 +42,11 @@ export async function retryHandoff<T>(call: () => Promise<T>, options: RetryOpti
 
 /** The error for a node that the new credentials cannot be tested on. */
 export function downError(node: string, cause: unknown): OperationError {
-  return new OperationError(
-    'unreachable',
-    `cannot test the credentials, because ${node} is down: ${messageOf(cause)}`,
-    `Power on ${node} or make it reachable, and try again.`,
-    cause,
-  );
+  const [what, advice] = isKubeError(cause)
+    ? [`the API server on ${node}`, 'Try again when it answers. For the cause, run ichor cluster status.']
+    : [node, `Power on ${node} or make it reachable, and try again.`];
+  const message = `cannot test the credentials, because ${what} is down: ${messageOf(cause)}`;
+  return new OperationError('unreachable', message, advice, cause);
 }
 
 /** The hand-off also calls the Talos API, so an error from a rebooting node counts as transient too. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { loseNode } from '../../../internal/simulator/topology.ts';
+import { powerOff, powerOn } from '../../../internal/simulator/transitions.ts';
 import { exited } from './cli-cluster.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 import { aTroubledCluster } from './troubled-cluster.ts';
@@ -53,12 +54,17 @@ it("a TalosOperation's advice warns of an abort, and names a node that goes down
   await operations.create('rotate', { spec: { clusterRef: { name: management.store.name }, ...spec } });
   expect((await until('rotate', 'AwaitingCredentials')).advice).toContain('An abort invalidates the new talosconfig');
 
-  loseNode(world, world.find('w1'));
+  powerOff(world, world.find('w1'), undefined);
   await management.wait(45_000);
 
   const { advice, phase } = await until('rotate', 'AwaitingCredentials');
   expect(phase).toBe('InProgress');
   expect(advice).toMatch(/w1 is unreachable[\s\S]*Power on w1/);
-  expect(advice).not.toContain('kubectl annotate');
+  expect(advice).not.toContain('annotate talosoperation');
+
+  powerOn(world, world.find('w1'));
+  await management.wait(90_000);
+
+  expect((await until('rotate', 'AwaitingCredentials')).advice).toContain('annotate talosoperation');
   expect(exited(await ichor('operation abort --yes'))).toContain('The abort invalidated the new talosconfig');
 });
