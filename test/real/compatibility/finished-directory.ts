@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { aLab, bindWebRole, CURRENT } from './released-lab.ts';
-import { fieldsOf, missingFrom } from './same-answers.ts';
+import { lostFields, missingFrom } from './same-answers.ts';
 
 /** Reads and rotates a directory in which a release has completed a rotation. */
 export function finishedDirectory(released: () => string): void {
@@ -34,13 +34,13 @@ export function finishedDirectory(released: () => string): void {
       const before = answers.get(line);
       const now = await lab.ask(CURRENT, line);
       expect([before.code, now.code], `${line}: ${now.stderr}`).toEqual([code, code]);
-      expect(missingFrom(fieldsOf(now.json), fieldsOf(before.json)), line).toEqual([]);
+      expect(lostFields(line, now.json, before.json), line).toEqual([]);
     }
     expect((await lab.ask(CURRENT, 'operation get')).json).toMatchObject(first.json.operation);
 
     const second = await lab.ask(CURRENT, rotate);
     expect(second.code, second.stderr).toBe(0);
-    expect(missingFrom(fieldsOf(second.json), fieldsOf(first.json))).toEqual([]);
+    expect(lostFields(rotate, second.json, first.json)).toEqual([]);
     expect(firstMetrics).not.toEqual([]);
     expect(missingFrom(metrics(), firstMetrics)).toEqual([]);
   }, 900_000);

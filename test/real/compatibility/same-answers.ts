@@ -42,6 +42,7 @@ const COMMANDS_SINCE = {
   eb35aefc: [
     'cluster rotate --all --restart-policy needed --skip-workload kube-system/coredns --ignore-storage all --dry-run',
     ['cluster rotate --only kubernetes --skip-workload apps/missing --yes', 4],
+    'cluster rotate --all --restart-policy system --dry-run',
   ],
   '1b907d97': ['config apply --dry-run --timeout 1h'],
   ecaa2f9f: [],
@@ -58,7 +59,7 @@ const COMMANDS_SINCE = {
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */
-export function fieldsOf(value: unknown, path = ''): string[] {
+function fieldsOf(value: unknown, path = ''): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${path}[]`));
   if (typeof value !== 'object' || value === null) return [`${path}: ${typeof value}`];
   return Object.entries(value).flatMap(([key, item]) => fieldsOf(item, `${path}.${key}`));
@@ -69,6 +70,18 @@ const BY_CHANCE = /\.history\[\]\.subject\.(component|error): string$/;
 
 export const missingFrom = (now: string[], before: string[]) =>
   [...new Set(before)].filter((item) => !now.includes(item) && !BY_CHANCE.test(item));
+
+/**
+ * What a rotation without a restart policy has lost since 0.14.0. Its spec stores no policy, and `needed` restarts the
+ * lab's web server, which therefore has no step for its owner.
+ */
+const BY_DEFAULT_POLICY = /\.(operation\.spec\.restartWorkloads|plan\.workloads\[\]\.step): string$/;
+
+/** The fields of an earlier answer to a request that the current answer lacks, other than by the new default. */
+export const lostFields = (request: string, now: unknown, before: unknown) =>
+  missingFrom(fieldsOf(now), fieldsOf(before)).filter(
+    (field) => !(/^cluster rotate(?!.* --restart-)|^(CA|key) plan$/.test(request) && BY_DEFAULT_POLICY.test(field)),
+  );
 
 /** Runs the commands of a release and of all earlier ones with both programs, and compares the answers. */
 export function sameAnswers(commit: (typeof RELEASES)[number], released: () => string): void {
@@ -85,14 +98,15 @@ export function sameAnswers(commit: (typeof RELEASES)[number], released: () => s
       const [before, now] = await Promise.all([theirs.ask(released(), line), ours.ask(CURRENT, line)]);
       if (before.code !== earlierCode || now.code !== code)
         differences.push(`${line}: exit codes ${before.code} and ${now.code}: ${before.stderr}${now.stderr}`);
-      differences.push(...missingFrom(fieldsOf(now.json), fieldsOf(before.json)).map((each) => `${line}: ${each}`));
+      differences.push(...lostFields(line, now.json, before.json).map((each) => `${line}: ${each}`));
     }
 
     const [before, now] = await Promise.all([
       apiAnswers(released(), { directory: theirs.directory, commit }),
       apiAnswers(CURRENT, { directory: ours.directory, commit }),
     ]);
-    differences.push(...missingFrom(fieldsOf(now), fieldsOf(before)));
+    for (const call in before)
+      differences.push(...lostFields(call, now[call], before[call]).map((each) => `${call}: ${each}`));
     expect(differences).toEqual([]);
   }, 900_000);
 }
