@@ -94,7 +94,11 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
   const directories = new Set(resources.flatMap(directoriesOf));
   const load = loadOf(census, resources);
   const compared = resources.filter((each) => mayChange({ name: each.name, mutators: mutators(each) }));
-  const { refusal, warnings } = await inspectRoom(inspector, {
+  const {
+    refusal,
+    warnings,
+    blocking = [],
+  } = await inspectRoom(inspector, {
     objectBytes: load.bytes,
     rewrites: route.length === POSITIONS.length ? 2 : 1,
   });
@@ -113,7 +117,7 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
       ...(rehearsal ? uncheckedObjects(rehearsal) : [loggingWarning(logging)]),
       ...warnings,
     ],
-    blocking: [...unserved, ...unwritable],
+    blocking: [...unserved, ...unwritable, ...blocking],
     measured: { ...scanned, ...sizesOf(context), load, compared: loadOf(census, compared) },
   };
 }
@@ -135,7 +139,7 @@ function sizesOf({ nodes }: KeyContext): { readonly databaseBytes: number; reado
 async function inspectRoom(
   inspector: Inspector,
   load: { readonly objectBytes: number; readonly rewrites: number },
-): Promise<{ readonly refusal: string | undefined; readonly warnings: string[] }> {
+): Promise<Pick<StorageFindings, 'warnings' | 'blocking'> & { readonly refusal: string | undefined }> {
   const { nodes, spec } = inspector.context;
   const compactionSeconds = compactionSecondsOf(nodes);
   const canPause = spec.rewrite?.backend !== 'StorageVersionMigration';
@@ -152,7 +156,8 @@ async function inspectRoom(
     compactionSeconds === 0
       ? 'The purge will be blocked until you compact etcd, because --etcd-compaction-interval is 0'
       : `The purge will wait up to ${compactionMinutes(compactionSeconds)} minutes for the API servers to compact etcd`;
-  return { refusal, warnings: [...warnings, `${wait}. Ichor cannot do it: ${noRoute}.`] };
+  const purge = `${wait}. Ichor cannot do it: ${noRoute}.`;
+  return { refusal, warnings: [...warnings, purge], blocking: compactionSeconds === 0 ? [purge] : [] };
 }
 
 async function whyNoRoute(inspector: Inspector): Promise<string | undefined> {

@@ -17,7 +17,7 @@ import { plannedReread } from '../../rotation/ca/plan-reread.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { plannedTokenWait } from '../../rotation/keys/plan-tokens.ts';
 import { newerTalosWarnings } from '../../rotation/newer-talos/warnings.ts';
-import { ifRebooted, notes, ranked } from '../../rotation/notes.ts';
+import { blocking, ifRebooted, notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { copyNotes, type SecretCopies } from '../../rotation/owner-steps/copies.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
@@ -254,6 +254,9 @@ async function findingsFor(
     : undefined;
   const { bundle } = await store.readState();
   const lastBackupAt = (await readBackups(store)).at(-1)?.takenAt ?? null;
+  const storageWarnings = (storage?.warnings ?? []).map((text) =>
+    storage?.blocking?.includes(text) ? blocking(text) : text,
+  );
   const found = [
     ...(await readerNotes(store, operation.spec)),
     ...backupNote(plan, lastBackupAt, clock.now()),
@@ -265,7 +268,7 @@ async function findingsFor(
     ),
     ...(await policyNotes(store, operation)),
     ...plan.notes,
-    ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
+    ...notes('risk', ...newerTalosWarnings(observation), ...storageWarnings),
     ...(drains?.notes ?? []).map((note) => (plan.reboots.atLeast > 0 ? note : ifRebooted(note))),
     ...restarts,
     ...(tokenWait?.notes ?? []),

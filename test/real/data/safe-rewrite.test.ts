@@ -195,7 +195,7 @@ describeReal('a key rotation for all resources (*.*) with custom resources and w
   });
 
   it('names in the plan every object that it could not rewrite unchanged, and no other', async () => {
-    const { problem, warnings } = await vi.waitFor(async () => {
+    const { problem, warnings, blocking } = await vi.waitFor(async () => {
       const findings = await inspectStorage(await steps.actor(), route);
       expect(findings.problem).toBeUndefined();
       return findings;
@@ -207,6 +207,7 @@ describeReal('a key rotation for all resources (*.*) with custom resources and w
       'moveds.example.com/one: storing it as v1 would change spec.retention in v1beta1;',
       'secrets/default/labelled: an update would change metadata.labels.seen (mutating admission: label, sly)',
     ]);
+    expect(blocking).toEqual(warnings);
     expect(await steps.follow(storageChecked)).toBeUndefined();
   });
 

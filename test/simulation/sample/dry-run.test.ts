@@ -32,6 +32,18 @@ it('exits with 11 only if a budget would block this operation', async () => {
     expect(JSON.parse(exited(await dryRun(options))).blocked, options).toBeNull();
 });
 
+it('exits with 11 if nothing could compact etcd for a purge', async () => {
+  const { run, world, sleep } = await aCaCluster(1, { closedPorts: [2379] });
+  const line = 'cluster rotate --only etcd-encryption --purge-history --dry-run';
+  exited(await run(line));
+  const [node] = world.planes();
+  const args = 'apiServer: {extraArgs: {etcd-compaction-interval: "0"}}';
+  storeConfiguration(world, node, node.config.replace(/^cluster:\n( +)/m, `$&${args}\n$1`), { staged: false });
+  await sleep(120_000);
+
+  expect(exited(await run(line), 'check-failed')).toMatch(/would start, and then block.*until you compact etcd/s);
+});
+
 it('exits with 11 if a budget would block the reboot of a repair', async () => {
   const { run, world, sleep } = await aCaCluster(3, { workers: 1 });
   const [node] = world.planes();
