@@ -41,11 +41,12 @@ export async function trackedKeysRefusal(
     ([folder, paths]) =>
       `git -C ${shellQuote(folder)} rm --cached -- ${paths.map((path) => shellQuote(basename(path))).join(' ')}`,
   );
+  // Until the removal is committed, git stash still saves the file, and restores it as a tracked one.
   const them = files.length === 1 ? 'it' : 'them';
   return {
     reason: 'BundleUnavailable',
-    message: `git tracks ${files.join(' and ')} in plain text, so the next commit would leak the new secrets`,
-    first: [byHand(`Untrack ${them}, and then start again. Run: ${commands.join(' && ')}`)],
+    message: `git tracks ${files.join(', ')} in plain text, so the next commit would leak the new secrets`,
+    first: [byHand(`Untrack ${them}, commit the removal, and then start again. Run: ${commands.join(' && ')}`)],
   };
 }
 

@@ -53,7 +53,9 @@ export function aHome({ home, env }: Place) {
     /** Lets git stage all that it can, and then checks the keys. */
     async judge(): Promise<void> {
       const objects = await sh('git add -A; git cat-file --batch-all-objects --batch');
-      expect(PLAIN_KEY.test(objects), 'git holds a plain key').toBe(false);
+      // The tag marks a bundle that the owner has committed by force.
+      const leaked = await sh('git cat-file blob leaked || true');
+      expect(PLAIN_KEY.test(objects.replace(leaked, '')), 'git holds a plain key').toBe(false);
       expect(objects.includes('.db.age\0'), 'git holds an etcd backup').toBe(false);
       expect(await sh('git ls-files'), 'git stages an etcd backup').not.toMatch(/\.db\.age$/m);
       if (printed.includes('.db.age')) expect(find('**/*.db.age'), 'the etcd backup is gone').toHaveLength(1);

@@ -2,6 +2,7 @@ const COMMIT = 'git add -A; git commit -q --allow-empty -m change';
 const START = 'git commit -q --allow-empty -m start';
 const IMPORT = 'ichor cluster import --talosconfig "$LAB/talosconfig" --dir';
 const EXPORT = 'ichor cluster bundle-export --dir "$DIR"';
+const RESPOND = 'ichor cluster rotate --dir "$DIR" --only talos-token --compromised --yes --settle 1s';
 const onBranch = (line: string) => `git checkout -qB topic; ${line}; ${COMMIT}; git checkout -q main`;
 const RENAME = 'mv "$DIR" "$DIR-2"';
 
@@ -27,6 +28,11 @@ export const STEPS = {
   encrypt: 'sops encrypt -i --age "$TO" "$DIR/secrets.yaml"',
   'save with spaces and CRLF': `sed -i 's/$/ \\r/' "$DIR/.gitignore"`,
   'add a rule': 'echo worker.yaml >>"$DIR/.gitignore"',
+  'leak the bundle': `git add -f "$DIR/secrets.yaml"; git commit -qm leak
+    git tag leaked "$(git hash-object "$DIR/secrets.yaml")"`,
+  'try a leak response': `${RESPOND} || test $? = 4`,
+  'untrack the bundle': 'git rm -q --cached "$DIR/secrets.yaml"; git commit -qm untrack',
+  'respond to the leak': RESPOND,
   'commit the rules': `git add -f "$DIR/.gitignore"; ${COMMIT}`,
 
   init: `git init -qb main; ${START}`,
@@ -97,4 +103,7 @@ export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
   [['own rules', 'import', 'init', 'commit', 'encrypt', 'open'], ['commit']],
   [['rotated', 'init', 'export encrypted'], ['commit']],
   [['rotated', 'init beside', 'export', 'export encrypted'], ['commit']],
+  // These come last, because a leak response outdates the saved directories.
+  [['init', 'import', 'leak the bundle', 'try a leak response'], ['commit']],
+  [['init', 'import', 'leak the bundle', 'untrack the bundle', 'respond to the leak'], IN_PLACE],
 ];
