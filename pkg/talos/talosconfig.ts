@@ -58,7 +58,8 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
   mapYamlError(() => refuseEncrypted(text), refuse);
   const document = mapYamlError(() => parseOneDocument(text), refuse);
   const raw = mapYamlError(() => plainValue(document), refuse);
-  if (!isMapping(raw)) throw new TalosconfigError(where, whyNoMapping(raw));
+  if (!isMapping(raw))
+    throw new TalosconfigError(where, `is ${raw ? 'not a YAML mapping' : 'empty'}; expected "context" and "contexts"`);
   const other = isMapping(raw.contexts) ? undefined : OTHER_FILES.find(([field]) => field in raw)?.[1];
   if (other !== undefined)
     throw new TalosconfigError(where, `is ${other}; expected the file that talosctl uses, such as ~/.talos/config`);
@@ -74,11 +75,6 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
   const unreadable = config.contexts[config.context]?.unreadable;
   if (unreadable !== undefined) throw unreadable;
   return config;
-}
-
-function whyNoMapping(raw: unknown): string {
-  if (typeof raw === 'string' && /^contexts:/m.test(decodePem(raw))) return 'is base64. Decode it with base64 -d';
-  return `${raw === undefined || raw === null ? 'is empty' : 'is not a YAML mapping'}; expected "context" and "contexts"`;
 }
 
 function readContext(raw: unknown, where: string, name: string): TalosContext {

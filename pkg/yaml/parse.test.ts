@@ -32,6 +32,9 @@ describe('parseYaml', () => {
     ['a Terraform object', () => '{\n  "certs" = {\n    "os" = "a"\n  }\n}\n', 'terraform output -json NAME'],
     ['a list of Terraform outputs', () => 'ip = "a"\nmachine_secrets = <sensitive>\n', 'terraform output -json NAME'],
     ['a Terraform string', () => '<<EOT\ncontext: a\ncontexts: {}\n\nEOT\n', 'terraform output -raw NAME'],
+    ['a Terraform string as JSON', () => JSON.stringify('context: a\ncontexts: {}\n'), 'terraform output -raw NAME'],
+    ['YAML in base64', () => btoa('cluster:\n  id: a\n'), 'base64 -d'],
+    ['JSON in base64', () => btoa('{"cluster": {}}'), 'base64 -d'],
     ['a bad merge key', () => '<<: 1', 'a merge key does not refer to a mapping'],
   ])('refuses oversized or malformed YAML and explains why: %s', (_name, text, message) => {
     expect(() => parseYaml(text())).toThrow(message);

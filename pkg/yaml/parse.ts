@@ -37,8 +37,8 @@ export function parseDocuments(text: string, schema: YamlSchema = 'core'): Docum
 /** Parses a file of at most one document. @throws {YamlError} */
 export function parseOneDocument(text: string, schema: YamlSchema = 'core'): Document.Parsed | undefined {
   const [first, second] = parseDocuments(text, schema);
-  const hcl = isScalar(first?.contents) ? hclError(text) : undefined;
-  if (hcl !== undefined) throw hcl;
+  const wrong = isScalar(first?.contents) ? (hclError(text) ?? wrapperError(String(first.contents.value))) : undefined;
+  if (wrong !== undefined) throw wrong;
   if (second !== undefined)
     throw new YamlError('has an unexpected second YAML document', lineAt(text, second.range[0]));
   return first;
@@ -113,6 +113,14 @@ function hclError(text: string): YamlError | undefined {
   return new YamlError(
     'is HCL, not YAML or JSON. Use terraform output -json NAME for secrets, and terraform output -raw NAME for a config',
   );
+}
+
+/** For a file that is one string: kubectl prints a Secret's file in base64, and `terraform output -json` quotes one. */
+function wrapperError(value: string): YamlError | undefined {
+  const hasFields = (text: string): boolean => /^(\w+:\s|\{\s*"\w+":)/m.test(text) && !text.includes('\uFFFD');
+  if (hasFields(value)) return new YamlError('is one quoted string. Use terraform output -raw NAME, or jq -r');
+  const isBase64 = /^[\w+/=\s]+$/.test(value) && hasFields(Buffer.from(value, 'base64').toString('utf8'));
+  return isBase64 ? new YamlError('is base64. Decode it with base64 -d') : undefined;
 }
 
 function invalid(code: string): string {

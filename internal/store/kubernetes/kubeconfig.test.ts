@@ -29,6 +29,7 @@ for (const [name, cluster] of Object.entries({
   );
 }
 write('talos', 'context: a\ncontexts:\n  a: {endpoints: [192.0.2.1]}\n');
+write('encoded', btoa('apiVersion: v1\nkind: Config\n'));
 const source = { workingDirectory, env: { KUBECONFIG: 'missing:a:b' } };
 
 it('merges the files listed in KUBECONFIG, and prefers the first file where they conflict', async () => {
@@ -68,6 +69,7 @@ it.each([
   [{ kubeconfig: 'missing' }, /cannot be read \(ENOENT\)$/],
   [{ kubeconfig: 'broken' }, /broken: not a valid kubeconfig$/],
   [{ kubeconfig: 'talos' }, /talos: is a talosconfig/],
+  [{ kubeconfig: 'encoded' }, /encoded: is base64/],
   [{ kubeconfig: 'insecure' }, /insecure-skip-tls-verify/],
   [{ env: { HOME: workingDirectory } }, /none found/],
 ])('rejects an unusable kubeconfig with an error that says why (case %#)', async (given, message) => {

@@ -13,6 +13,7 @@ import {
 } from '../../../pkg/kube/index.ts';
 import { withPluginPath } from '../../../pkg/kube/transport/kubeconfig.ts';
 import { scanCertificatesInUse } from '../../../pkg/pki/index.ts';
+import { isMapping, mapYamlError, parseYaml } from '../../../pkg/yaml/index.ts';
 
 /** Selects the management cluster as kubectl does: the flag, `KUBECONFIG`, `~/.kube/config`, then the pod's account. */
 export interface KubeconfigSource extends Pick<KubeconfigOptions, 'loginHost' | 'clock'> {
@@ -53,12 +54,7 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
 
   const where = files.join(delimiter) || "the pod's service account";
   const cluster = config.getCurrentCluster();
-  const mistaken = cluster ? undefined : files.find(isTalosconfig);
-  if (mistaken !== undefined)
-    throw new KubeconfigError(
-      mistaken,
-      'is a talosconfig; expected the file that kubectl uses, such as ~/.kube/config',
-    );
+  if (!cluster) for (const file of files) refuseOtherFile(file);
   const url = URL.parse(cluster?.server ?? '');
   if (cluster && url?.protocol !== 'https:') throw new KubeconfigError(where, 'the server must be an https:// URL');
   if (cluster) config.clusters = [{ ...cluster, caData: await trustOf(cluster, where) }];
@@ -70,9 +66,15 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
   };
 }
 
-/** Only a talosconfig has `context` at its top level. */
-function isTalosconfig(file: string): boolean {
-  return /^context:/m.test(readFileSync(file, 'utf8'));
+/** The library reads any YAML as a kubeconfig without entries, even a line of base64. */
+function refuseOtherFile(file: string): void {
+  const root = mapYamlError(
+    () => parseYaml(readFileSync(file, 'utf8')),
+    ({ message }) => new KubeconfigError(file, message),
+  );
+  // Only a talosconfig has `context` at its top level.
+  if (isMapping(root) && 'context' in root)
+    throw new KubeconfigError(file, 'is a talosconfig; expected the file that kubectl uses, such as ~/.kube/config');
 }
 
 function readInto(config: KubeConfig, file: string): KubeConfig {
