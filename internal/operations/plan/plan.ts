@@ -179,12 +179,12 @@ async function planFrom(
 
   const refused = startBlocker(observation, settings) === undefined ? [] : refusedTargets(observation, settings);
   const problem = storage?.problem;
+  const keyPlan = plan.keys && { ...plan.keys, tokenWaitMs, ...(problem && { refusal: problem }) };
   return {
     spec: planned,
     estimate,
     value: {
-      ...withEstimate(plan, estimate),
-      ...(plan.keys && { keys: { ...plan.keys, tokenWaitMs, ...(problem && { refusal: problem }) } }),
+      ...withEstimate({ ...plan, ...(keyPlan && { keys: keyPlan }) }, estimate),
       notes: found,
       refused,
       lastBackupAt,
