@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import type { Remedy } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
+import { unverifiedText } from '../../rotation/outcomes/unverified.ts';
 import { isBlocked } from '../../rotation/queue.ts';
 import { commandsOf } from '../../store/command-line.ts';
 import { abortability } from '../abortability.ts';
@@ -22,6 +23,7 @@ import {
   type FleetCluster,
   type NodeOverview,
   type Selection,
+  withUnverified,
 } from './fleet.ts';
 
 /** The part of a cluster's overview that must be read from the nodes. */
@@ -152,7 +154,9 @@ async function takeSurvey(
   const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown', unreachable: false }));
   try {
     using view = createClusterView(ports);
-    const { machines, drift, incomplete, operation, findings, next: step } = await clusterStatus({ ...ports, view });
+    const status = await clusterStatus({ ...ports, view });
+    const { machines, drift, incomplete, operation, workloads, next: step } = status;
+    const findings = withUnverified(status.findings, unverifiedText({ items: workloads?.items ?? [] }));
     const nodes = machines.map(({ name, role, address, version, problem, node, unhealthy }) => ({
       name,
       role,

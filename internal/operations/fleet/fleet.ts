@@ -149,3 +149,11 @@ export function activeOperationOf(
 export function newestFirst(a: TalosOperation, b: TalosOperation): number {
   return Date.parse(b.metadata.creationTimestamp) - Date.parse(a.metadata.creationTimestamp);
 }
+
+/** Unverified workloads are no finding of the status, but the pages must not show their cluster as fully checked. */
+export function withUnverified(
+  findings: ClusterOverview['findings'],
+  message: string | undefined,
+): ClusterOverview['findings'] {
+  return message === undefined ? findings : [...findings, { kind: 'Unreadable', message }];
+}

@@ -23,7 +23,14 @@ import { OperationError } from '../error.ts';
 import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
 import { COPIES_ELSEWHERE } from '../stale/stale-copies.ts';
 import { materialsIn } from '../status/materials.ts';
-import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
+import {
+  activeOperationOf,
+  type ClusterOverview,
+  type Fleet,
+  type FleetCluster,
+  type NodeOverview,
+  withUnverified,
+} from './fleet.ts';
 import { findingsByCluster, type PolicyFindings, policyOverview } from './policies.ts';
 
 /** A watched copy of all objects of one type. */
@@ -183,13 +190,14 @@ function overviewOf(
   } = cluster;
   const { findings = [], next, conditions } = believedStatus(cluster, now);
   const holding = (wanted: string) => conditions.filter((each) => each.type === wanted && each.status === 'True');
+  const unverified = conditions.find(({ reason }) => reason === 'UnverifiedWorkloads')?.message;
   return {
     namespace,
     name,
     materials: materialsIn(status),
     // A status from an earlier Ichor release has no `findings`. Show it as not checked, rather than as healthy.
     checkedAt: status?.findings && status.observedAt,
-    findings,
+    findings: withUnverified(findings, unverified),
     next,
     drift: holding('Drifted').map(({ message }) => message),
     // Skip the conditions that are shown elsewhere: the active operation, and a stale status, which is a finding.
