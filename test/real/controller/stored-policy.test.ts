@@ -1,5 +1,6 @@
 import { expect, it, onTestFailed } from 'vitest';
 import { ROOT } from '../../architecture/sources.ts';
+import { giveWebARole } from '../../simulation/sample/web-role.ts';
 import { describeReal } from '../../support/real.ts';
 import { output } from '../../support/run.ts';
 import { buildSettings } from '../../support/user-settings.ts';
@@ -33,6 +34,7 @@ describeReal('objects that were stored with the default of 0.13.0', { tools: [..
     await using applied = await lab();
     await using scheduled = await lab();
     await using moved = await lab();
+    for (const managed of [applied, scheduled, moved]) giveWebARole(managed.lab.world);
     const manifest = JSON.stringify({
       apiVersion: 'ichor.maesh.dev/v1alpha1',
       kind: 'TalosOperation',

@@ -32,7 +32,7 @@ describe('ichor cluster rotate-key', () => {
 
     expect(plan).toMatchObject({
       encryption: { to: 'aescbc:key-<fingerprint>', needsPatch: true, rewrites: 1 },
-      tokenWaitMs: 3_907_000,
+      tokenWaitMs: 0,
     });
     expect(dryRun).toHaveLength(3);
     expect(world.planes().map(({ config }) => config)).toEqual(configs);
@@ -77,13 +77,12 @@ describe('ichor cluster rotate-key', () => {
     giveWebARole(world);
 
     const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run --verbose'));
-    expect(plan).toContain('tokens that a workload requests itself');
+    expect(plan).toContain('plus up to 1 h 5 min for old tokens');
+    expect(plan).toContain('Tokens that a workload requests itself');
     expect(plan).toContain('Workloads that restart, at most twice: kube-system/{kube-proxy, coredns}.');
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: can be restarted');
-    expect(plan.match(/default\/Deployment\/web.*/g)).toEqual([
-      expect.stringContaining('yours (the restart policy is system)'),
-    ]);
+    expect(plan.match(/default\/Deployment\/web.*/g)).toEqual([expect.stringContaining('yours (PodDisruptionBudget')]);
     expect(exited(await ichor('cluster rotate-key --restart-workloads --dry-run'))).toContain('rolling has no effect');
 
     const cas = exited(await ichor('cluster rotate-ca --restart-workloads --drain never --dry-run'), 'check-failed');
