@@ -74,7 +74,8 @@ it('shares one download of the log between the clients, the survey and the outco
     await ichor(line);
     return log.reads;
   }
-  const untilHandOff = 'cluster rotate --only kubernetes --yes --settle 1s';
+  // Only the outcome of a workload that was not restarted needs the log.
+  const untilHandOff = 'cluster rotate --only kubernetes --restart-policy system --yes --settle 1s';
 
   // One for the plan, and one for the running operation.
   expect(await readsOf(untilHandOff)).toBe(2);
