@@ -82,7 +82,8 @@ it.each([
 
 it('says each thing once, on one screen, at the switch and after Vault was cut off', async () => {
   const { ichor } = await aTypicalCluster(TERMINAL);
-  exited(await ichor('cluster rotate --all --restart-policy needed --yes'), 'handoff');
+  // Otherwise the old service-account key stays until Vault and the database have restarted.
+  exited(await ichor('cluster rotate --all --skip-workload vault/vault,db/pg --yes'), 'handoff');
 
   const asked = exited(await ichor('cluster credentials --acknowledge'), 'declined');
   const switched = exited(await ichor('cluster credentials --acknowledge --yes'));
