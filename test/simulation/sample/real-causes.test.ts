@@ -84,6 +84,7 @@ it.each([
 
   const { steps } = await readFinishedAbort(store, metadata.name);
 
-  expect(steps.map(({ command }) => command)).toEqual(commands);
+  // Only the abort knows that clients may have taken the credentials of the hand-off.
+  expect(steps.map(({ command }) => command)).toEqual(['cluster credentials', ...commands]);
   expect(JSON.parse((await run('cluster status -o json')).stdout).next?.args.join(' ')).toBe(commands[0]);
 });

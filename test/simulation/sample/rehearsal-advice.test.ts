@@ -50,7 +50,7 @@ it('says once how to approve new keys while --follow waits for that', async () =
 it('lists the outstanding steps and asks before it acknowledges, unless --yes is given', async () => {
   const { ichor, world } = await aCluster(1, { mint: learningMint(mint, () => world.clock) }, { answers: [false] });
   giveWebARole(world);
-  exited(await ichor('cluster rotate --only kubernetes --yes --settle 2s'), 'handoff');
+  exited(await ichor('cluster rotate --only kubernetes --restart-policy system --yes --settle 2s'), 'handoff');
   const isAcknowledged = async () => exited(await ichor('operation get -o json')).includes('credentials-handoff"');
 
   const declined = await ichor('cluster credentials --acknowledge');

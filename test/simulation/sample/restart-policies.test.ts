@@ -47,6 +47,8 @@ it.each(['kubernetes', 'service-account'])('fails the check until skipped networ
   );
 
   for (const pod of world.kubernetes.workloads.pods) pod.startedAt = world.clock.now();
+  exited(await ichor('cluster status --check --expiry-days 0'), 'incomplete');
+  await world.clock.run(world.clock.sleep(180_000));
   exited(await ichor('cluster status --check --expiry-days 0'));
 });
 
