@@ -38,7 +38,7 @@ import { readHandOff } from '../store/owner-steps.ts';
 import { clientFields } from './clients.ts';
 import { type Related, relatedTo, replacedOperation } from './related.ts';
 import { resultOf } from './result.ts';
-import { commandWords, stepMessage, withoutBareFlags, withSelection } from './steps.ts';
+import { commandWords, forBrowser, stepMessage, withoutBareFlags, withSelection } from './steps.ts';
 import { workloadFields } from './workloads.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
@@ -69,7 +69,8 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
 export function detailedCluster(overview: ClusterOverview, selection: Selection): Cluster {
   const cluster = clusterMessage(overview);
   for (const step of [cluster.next, ...cluster.choices.map((each) => each.step)])
-    if (step !== undefined) step.description = withSelection(step.description, selection);
+    if (step !== undefined)
+      step.description = withSelection(forBrowser(step.description, overview.namespace !== ''), selection);
   for (const problem of cluster.policyProblems) problem.message = withSelection(problem.message, selection);
   return { ...cluster, exportCommand: `ichor ${commandWords('cluster bundle-export', selection)}` };
 }

@@ -17,7 +17,7 @@ import {
 } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { ClusterIdentity } from '../operations/cluster-view.ts';
 import { OperationError } from '../operations/error.ts';
-import type { Selection } from '../operations/fleet/fleet.ts';
+import type { FleetCluster } from '../operations/fleet/fleet.ts';
 import { isFreshBackup } from '../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../operations/plan/plan.ts';
 import type { RotationRequest } from '../operations/request.ts';
@@ -29,7 +29,7 @@ import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';
 import { sourceLines } from '../rotation/source/plan.ts';
 import { judged } from '../rotation/workloads/plan.ts';
-import { commandWords, withSelection } from './steps.ts';
+import { commandWords, forBrowser, withSelection } from './steps.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
@@ -125,7 +125,7 @@ export function staleCopyNotes(copy: StaleCopy): Note[] {
 export function planResponse(
   { value, blocked, workloads, spec, observation, estimate }: RotationPlan,
   more: readonly Note[],
-  selection: Selection,
+  { namespace, selection }: Pick<FleetCluster, 'namespace' | 'selection'>,
   identity: ClusterIdentity | undefined,
 ): PlanOperationResponse {
   const { targets, nodes, reboots, keys, lastBackupAt, source } = value;
@@ -164,7 +164,7 @@ export function planResponse(
       approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],
       blocker: withSelection(blocked?.message ?? '', selection),
       advice: withSelection(
-        blocked?.possible ? adviceWithoutFlags(blocked.remedies) : (blocked?.advice ?? ''),
+        blocked?.possible ? adviceWithoutFlags(blocked.remedies) : forBrowser(blocked?.advice ?? '', namespace !== ''),
         selection,
       ),
     },

@@ -167,7 +167,7 @@ function lifecycle(shared: Shared) {
           ...clientNotes(plan.clients),
           ...(await call.cluster.staleCopies()).flatMap(staleCopyNotes),
         ],
-        call.cluster.selection,
+        call.cluster,
         await live.view.identity().catch(() => undefined),
       );
     },

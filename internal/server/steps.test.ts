@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { withoutBareFlags, withSelection } from './steps.ts';
+import { adviceText } from '../../api/v1alpha1/index.ts';
+import { forBrowser, withoutBareFlags, withSelection } from './steps.ts';
 
 const selected = (text: string): string => withSelection(text, () => ['--dir', '/my prod']);
 
@@ -21,4 +22,27 @@ it('gives a browser no flag without its command', () => {
 
   expect(withoutBareFlags(text, false)).toBe('Power on w1. Or run ichor operation resume --drain never.');
   expect(withoutBareFlags(text, true)).toContain('If it has moved, set spec.address.');
+});
+
+it.each([
+  [true, 'set spec.address of its TalosMachine'],
+  [false, 'restart ichor ui with --node-address'],
+])('tells a browser where a flag goes (controller: %s)', (hasController, cure) => {
+  const moved = 'If w1 has moved, pass --node-address, or with the controller set spec.address of its TalosMachine.';
+  const advice = adviceText({
+    reason: 'NodeUnreachable',
+    remedies: [
+      { action: 'fix', description: moved },
+      { action: 'rerun', description: 'Continue without w1.', args: ['--exclude-node', 'w1'] },
+    ],
+  });
+
+  expect(forBrowser(advice, hasController).split('\n')).toEqual([
+    'Do one of these:',
+    `1. If w1 has moved, ${cure}.`,
+    '2. Continue without w1. For that, use the CLI with --exclude-node w1',
+  ]);
+  expect(forBrowser(`${moved} For that, use --exclude-node w1.`, hasController)).toBe(
+    `If w1 has moved, ${cure}. For that, use the CLI with --exclude-node w1.`,
+  );
 });

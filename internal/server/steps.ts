@@ -30,6 +30,16 @@ export function withoutBareFlags(text: string, hasController: boolean): string {
   return kept.join(' ') || text;
 }
 
+/** Rewords the advice of a refusal for a browser, which takes no flags and has run no command. */
+export function forBrowser(advice: string, hasController: boolean): string {
+  return advice
+    .replaceAll(
+      /\bpass (--[\w-]+), or with the controller (.*?)(?=\.\s|\.$)/g,
+      hasController ? '$2' : 'restart ichor ui with $1',
+    )
+    .replaceAll(/(?:Repeat the command with|For that, use) (?=--)/g, 'For that, use the CLI with ');
+}
+
 /** Converts an owner's step to its API message. */
 export function stepMessage({ text, command, workloads, topic }: OwnerStep, selection: Selection): NextStep {
   return create(NextStepSchema, {
