@@ -17,7 +17,7 @@ const TOKEN = 'cluster rotate --dir prod --only talos-token';
 const short = ({ recipient }: SopsUser) => `${recipient.slice(0, 20)}…`;
 const secretsIn = (text: string) => [...text.matchAll(/(?:key|secret|token): (\S+)/g)].map(([, value]) => value);
 
-/** A simulated cluster whose bundle is in git, encrypted for both users. Every file is committed, even the archive. */
+/** A simulated cluster whose bundle is in git, encrypted for both users. All but the credentials is committed, even the archive. */
 async function aRepository(terminal = {}) {
   const cluster = await aCaCluster(1, {}, { env: owner.env, ...terminal });
   const at = (name: string) => join(cluster.path, name);
@@ -27,7 +27,8 @@ async function aRepository(terminal = {}) {
       at('.sops.yaml'),
       `creation_rules:\n- path_regex: ^prod/\n  age: ${users.map(({ recipient }) => recipient).join()}\n`,
     );
-  const commit = () => sh('git add -Af; git -c user.name=t -c user.email=t@example.com commit -qm change');
+  const commit = () =>
+    sh('git add -Af . ":!*config"; git -c user.name=t -c user.email=t@example.com commit -qm change');
   mkdirSync(at('prod'));
   renameSync(at('talosconfig'), at('prod/talosconfig'));
   renameSync(at('secrets.yaml'), at(BUNDLE));
