@@ -72,6 +72,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       operation: name,
       deleted: true,
       findings: [],
+      warnings: [expect.stringContaining('The abort invalidated the new talosconfig')],
     });
 
     expect((await ichor('cluster rotate-ca prod -n $NS --yes --follow')).json.end).toBe('done');
