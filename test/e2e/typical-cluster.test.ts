@@ -205,6 +205,11 @@ describeReal(
       const isPastIssuing = (): boolean => readAudit(directory.path).some(({ stage }) => stage === 'Rewriting');
       await waitFor('Rewriting', 3_600_000, () => isPastIssuing() || ichor.child.exitCode !== null, 1_000);
       podStatuses.afterIssuing = await countPodStatuses();
+      // The old service-account key stays for an application that cannot be restarted, until its owner skips it.
+      const isWaiting = (): boolean => /--skip-workload: refused\/Deployment\/legacy/.test(ichor.output());
+      await waitFor('the wait for legacy', 1_200_000, () => isWaiting() || ichor.child.exitCode !== null, 1_000);
+      const skip = ['operation', 'resume', '--dir', directory.path, '--skip-workload', 'refused/legacy'];
+      expect(await startIchor(skip, { ...workstation, echo: true }).ended).toBe(0);
       code = await ichor.ended;
       printed = ichor.output().replace(/\s+/g, ' ');
       await directory.handBack();

@@ -57,7 +57,7 @@ describeReal('objects that were stored with the default of 0.13.0', { tools: [..
     await kubectl([...apply, '-'], manifest);
     const unset = '{"spec":{"restartWorkloads":null}}';
     await kubectl(['-n', moved.store.namespace, 'patch', 'rotationpolicy', 'keys', '--type=merge', '-p', unset]);
-    await using replica = await startReplica(server.kubeconfig);
+    await using replica = await startReplica(server.kubeconfig, ['--settle', '1s']);
     onTestFailed(() => console.log(replica.log()));
 
     expect(await Promise.all([applied, scheduled, moved].map(outcomeOn))).toEqual([
