@@ -14,7 +14,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'kube-proxy'], progra
 const SERVER_TLS_BOOTSTRAP = 'apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  serverTLSBootstrap: true\n';
 
 describeReal('the default restart policy on a 1+1 cluster with serverTLSBootstrap and no approver', NEEDS, () => {
-  it("makes a Kubernetes CA rotation wait until the worker's CSR is approved, and list the workloads left to restart", async () => {
+  it("makes a Kubernetes CA rotation wait until the worker's CSR is approved, and leaves both clients working", async () => {
     const patches = { controlPlane: [KUBE_PROXY_PATCH], worker: [SERVER_TLS_BOOTSTRAP] };
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'serving', patches });
     await deployWorkloads(cluster);
@@ -36,9 +36,8 @@ describeReal('the default restart policy on a 1+1 cluster with serverTLSBootstra
       return ichor.output();
     });
 
-    expect(clients.reload).toMatchObject({ certificateErrors: 0, processes: 1, isWorking: true });
-    expect(clients.once).toMatchObject({ processes: 1, isWorking: false });
-    expect(output).toContain('kubectl -n ichor-workloads rollout restart deployment/client-once');
-    expect(output).not.toContain('rollout restart daemonset/kube-proxy');
+    expect(clients.reload).toMatchObject({ certificateErrors: 0, isWorking: true });
+    expect(clients.once).toMatchObject({ certificateErrors: 0, processes: 2, isWorking: true });
+    expect(output).not.toContain('rollout restart');
   }, 1_200_000);
 });
