@@ -56,8 +56,8 @@ export async function rotateWithController(
   const { metadata } = parse(readFileSync(file, 'utf8'));
   const path = `/apis/ichor.maesh.dev/v1alpha1/namespaces/${NAMESPACE}/talosoperations/${metadata.name}`;
   await installChart(cluster, {
-    // Run the controller on the control planes, so that it has to drain and reboot its own nodes.
-    nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
+    // Run the controller on the control planes, so that it has to drain and reboot its own nodes. One is too few.
+    nodeSelector: cluster.controlPlanes.length > 1 ? { 'node-role.kubernetes.io/control-plane': '' } : {},
     // Retry a reboot sooner than the default five minutes. The failpoint below kills the leader after it has recorded a
     // reboot in the status but before it has sent it, so the next replica must retry.
     extraArgs: ['--reboot-retry=45s', ...extraArgs],
