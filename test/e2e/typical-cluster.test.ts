@@ -231,7 +231,7 @@ describeReal(
       expect(readAudit(directory.path).map(({ message }) => message)).toContainEqual(
         expect.stringContaining('have tokens of the new key'),
       );
-      expect(printed).not.toMatch(/for the kubelets to renew|still uses a cached token|for old tokens/);
+      expect(printed).not.toMatch(/for the kubelets to renew|still uses a cached token/);
     });
 
     it('moves the twenty applications that never call the API only by drains', async () => {
@@ -261,6 +261,7 @@ describeReal(
       expect(onWorker(firstPods, 'refused')).toHaveLength(1);
       expect(onWorker(await running(), 'refused')).toEqual(onWorker(firstPods, 'refused'));
       expect(printed).toContain('refused/Deployment/legacy');
+      expect(printed).toMatch(/up to [\w ]+ for old tokens/);
     });
 
     it('never has more than one OSD down or recovering', () => {
