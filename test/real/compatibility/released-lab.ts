@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { createKubeClient, fromKubeconfig, readNode } from '../../../pkg/kube/index.ts';
 import { buildIchor } from '../../e2e/ichor-process.ts';
+import { BIND_WEB_ROLE } from '../../simulation/sample/web-role.ts';
 import { folderOf } from '../../support/folder.ts';
 import { checkOutRelease, type SourceEdit } from '../../support/released-ichor.ts';
 import { output, run } from '../../support/run.ts';
@@ -63,14 +64,7 @@ export async function isCordoned({ directory }: { readonly directory: string }):
 /** Gives the lab's web server a role. A plan has a `step` only for a workload that may use the API. */
 export async function bindWebRole({ directory }: { readonly directory: string }): Promise<void> {
   const client = await clientOf(directory);
-  const apiGroup = 'rbac.authorization.k8s.io';
-  const body = {
-    metadata: { name: 'web' },
-    roleRef: { apiGroup, kind: 'ClusterRole', name: 'view' },
-    subjects: [{ kind: 'ServiceAccount', namespace: 'default', name: 'default' }],
-  };
-  const path = `/apis/${apiGroup}/v1/namespaces/default/rolebindings`;
   await client
-    .request({ method: 'POST', path, body, contentType: 'application/json', doing: 'bind a role' })
+    .request({ ...BIND_WEB_ROLE, contentType: 'application/json', doing: 'bind a role' })
     .finally(() => client.close());
 }
