@@ -169,3 +169,9 @@ async function expectOldFrontProxyRefused(
     expect(present, `HTTP status for a front-proxy certificate of the new CA at ${server}`).toBe(200);
   }
 }
+
+/** Whether a machine's Node is from its current boot. Just after a power cut, it still says Ready from the last one. */
+export async function reportsItsBoot(cluster: TalosCluster, name: string): Promise<boolean> {
+  const { stdout } = await cluster.kubectl(['get', 'node', name, '-o', 'jsonpath={.status.nodeInfo.bootID}']);
+  return stdout.trim() === cluster.machine(name).bootId();
+}

@@ -8,7 +8,7 @@ import { RIG_TOOLS } from '../talos/parts.ts';
 import { waitFor } from '../talos/wait.ts';
 import { createSecrets } from '../talos/workloads.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
-import { expectHealthy } from './end-state.ts';
+import { expectHealthy, reportsItsBoot } from './end-state.ts';
 import { startIchor } from './ichor-process.ts';
 import { NINE_SECRETS, tryLeakedSecrets, workingSecrets } from './leak-check.ts';
 import { publishedCas, readSecrets, recoverFromBackup } from './restore-steps.ts';
@@ -31,8 +31,6 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     succeeded(`talosctl ${line}`, await cluster.talosctl(line.split(' '), { node: cluster.workers[0].address }));
   const startPod = (name) => kubectl(`run ${name} --image ichor/web:1 --overrides {"spec":{"nodeName":"w1"}}`);
   const runs = async (pod) => new RegExp(`default/${pod}:.*CONTAINER_RUNNING`).test(await onWorker('containers -k'));
-  const reportsItsBoot = async () =>
-    (await kubectl('get node w1 -o jsonpath={.status.nodeInfo.bootID}')).trim() === cluster.workers[0].bootId();
 
   async function ichor(line, code = 0) {
     const started = startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path, echo: true });
@@ -50,7 +48,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     backup = /"name": "([^"]+)"/.exec(await ichor('etcd backup now -o json'))[1];
     await cluster.workers[0].powerOff();
     await cluster.workers[0].powerOn();
-    await waitFor('w1 to report its new boot', 300_000, reportsItsBoot, 2_000);
+    await waitFor('w1 to report its new boot', 300_000, () => reportsItsBoot(cluster, 'w1'), 2_000);
     await cluster.healthy();
     summary = await ichor('cluster rotate --all --compromised --yes --follow --settle 2s');
     await directory.handBack();
@@ -102,7 +100,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     const isCurrent = async () => (await runs('after-restore')) && !(await runs('after-backup'));
     await waitFor('w1 to follow the API', 120_000, isCurrent, 2_000);
 
-    expect(await reportsItsBoot()).toBe(true);
+    expect(await reportsItsBoot(cluster, 'w1')).toBe(true);
   });
 
   it('recovers every Secret, and leaves the rotated bundle unchanged', async () => {

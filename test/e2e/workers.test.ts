@@ -8,7 +8,7 @@ import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
-import { expectHealthy, expectOldRefused, takeBefore } from './end-state.ts';
+import { expectHealthy, expectOldRefused, reportsItsBoot, takeBefore } from './end-state.ts';
 import { readAudit, startIchor, untilAudit } from './ichor-process.ts';
 
 describeReal('Ichor with an unavailable worker (STATE hidden)', { tools: RIG_TOOLS, root: true, linux: true }, () => {
@@ -67,7 +67,9 @@ describeReal('Ichor with an unavailable worker (STATE hidden)', { tools: RIG_TOO
 
   it('refuses to rotate while the worker runs a config in try mode', async () => {
     await cluster.machine('w1').powerOff();
-    await cluster.start();
+    await cluster.machine('w1').powerOn();
+    await waitFor('w1 to report its new boot', 300_000, () => reportsItsBoot(cluster, 'w1'), 2_000);
+    await cluster.healthy();
     const config = await workerConfig();
     await using files = await folderOf({ same: config, trial: `# trial\n${config}` });
     expect((await onWorker('read /system/state/config.yaml')).stderr).toContain('NotFound');
