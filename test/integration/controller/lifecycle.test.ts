@@ -107,9 +107,10 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
       ]);
       expect(await store.leaseHolder()).toBeUndefined();
       const events = objectsOf(server.client, { apiVersion: 'v1', kind: 'Event', plural: 'events' }, store.namespace);
-      expect(await events.list({ fieldSelector: 'involvedObject.kind=TalosCluster,reason=Abandoning' })).toHaveLength(
-        1,
-      );
+      expect(await events.list({ fieldSelector: 'involvedObject.kind=TalosCluster,reason=Abandoning' })).toMatchObject([
+        { type: 'Normal', message: expect.stringContaining('operation rotate: aborted in AwaitingCredentials') },
+        { type: 'Warning', message: expect.stringContaining('The abort invalidated the new talosconfig') },
+      ]);
     });
   });
 
