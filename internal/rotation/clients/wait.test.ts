@@ -114,7 +114,9 @@ describe('the summary of API clients in the status of an operation', () => {
     const coverage = activity.coverage.map((each) => ({ ...each, span: undefined, problem: 'timeout' }));
 
     expect(summarize(activity, anOperation()).problem).toBeUndefined();
-    expect(summarize({ ...activity, coverage }, anOperation()).problem).toMatch(/log of cp1 .*: timeout/);
+    const { problem, gaps } = summarize({ ...activity, coverage }, anOperation());
+    expect(problem).toMatch(/log of cp1 .*: timeout/);
+    expect(gaps).toContain(problem);
   });
 
   it('is limited in length, and drops first the clients that the user chose not to wait for', () => {

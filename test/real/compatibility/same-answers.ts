@@ -65,8 +65,8 @@ function fieldsOf(value: unknown, path = ''): string[] {
   return Object.entries(value).flatMap(([key, item]) => fieldsOf(item, `${path}.${key}`));
 }
 
-/** A run has these fields only if a poll meets a restarting server, or a wait lasts a minute. Unit tests cover them. */
-const BY_CHANCE = /\.history\[\]\.subject\.(component|error): string$/;
+/** A run has these fields only if a read of a server or its log fails, or a wait lasts a minute. Unit tests cover them. */
+const BY_CHANCE = /\.(history\[\]\.subject\.(component|error)|clients\.(gaps\[\]|problem)): string$/;
 
 export const missingFrom = (now: string[], before: string[]) =>
   [...new Set(before)].filter((item) => !now.includes(item) && !BY_CHANCE.test(item));
