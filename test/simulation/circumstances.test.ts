@@ -13,6 +13,7 @@ describe('a rotation in unusual circumstances', () => {
     ...DATES.map((date) => ({ date })),
     { skew: { machine: 'cp1', aheadMs: 60_000 } },
     { skew: { machine: 'cp1', aheadMs: -60_000 } },
+    { targets: ['etcd'], etcdBundle: 'twice' },
     { targets: ['etcd'], etcdBundle: 'crlf' },
     { targets: ['etcd'], etcdBundle: 'no-final-newline' },
     { targets: ['etcd'], etcdBundle: 'trailing-text' },
@@ -31,7 +32,6 @@ describe('a rotation in unusual circumstances', () => {
     [{ skew: { machine: 'cp1', aheadMs: 86_400_000 } }, 'the clock of cp1 is 24 hours ahead'],
     [{ skew: { machine: 'cp1', aheadMs: -240_000 } }, 'the clock of cp1 is 4 minutes behind'],
     [{ skew: { machine: 'cp1', aheadMs: -3_600_000 } }, 'expired certificate'],
-    [{ targets: ['etcd'], etcdBundle: 'twice' }, 'expected what secrets.yaml holds'],
     [{ recordLimitBytes: 512 }, 'file too large'],
   ])('stays in Pending and names the problem, such as a bad key or a large clock skew: %j', async (more, why) => {
     const { end, violations, operation, store } = await rotate(more);

@@ -53,10 +53,11 @@ describe('a rotation of all nine secrets whose cluster directory is lost', () =>
 
 describe('a copy of the cluster directory that was taken after the first apply of a rotation', () => {
   it.each([
-    ['one control plane already issues from the new CAs', 5],
-    ['one control plane has dropped the old CAs', 10],
-    ['two control planes have dropped the old CAs', 11],
-  ])('can finish but not abort the rotation after the point of no return: %s', async (_where, applies) => {
+    ['one control plane already issues from the new CAs', 5, []],
+    ['one control plane has dropped the old CAs', 10, []],
+    // Ichor cannot show from this copy that the workloads have the new CA, so the check waits for their restart.
+    ['two control planes have dropped the old CAs', 11, ['kube-system/{kube-proxy, coredns}']],
+  ])('can finish but not abort the rotation after the point of no return: %s', async (_where, applies, unverified) => {
     const cluster = await aCaCluster(3, { workers: 1 });
     await stopAfterApplies(cluster, LEAK, 1);
     const copy = cluster.copy();
@@ -65,6 +66,9 @@ describe('a copy of the cluster directory that was taken after the first apply o
     exited(await cluster.run(`operation abort --yes --dir ${copy}`), 'refused');
     exited(await cluster.run(`${LEAK} ${UNATTENDED} --dir ${copy}`));
 
-    exited(await cluster.run(`cluster status --check --expiry-days 0 --dir ${copy}`));
+    const check = await cluster.run(`cluster status --check --expiry-days 0 --dir ${copy}`);
+    const status = exited(check, unverified.length > 0 ? 'incomplete' : 'ok');
+    expect(status).toContain('no drift');
+    expect(status.match(/(?<=Unverified: ).*?(?=\. )/g) ?? []).toEqual(unverified);
   });
 });
