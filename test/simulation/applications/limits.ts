@@ -121,7 +121,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       containerOf(failure).some(({ calls, ca }) => calls === 'watch' && ca !== 'never'),
   },
   'a poller began long after the first call of its user agent': {
-    scenario: aScenario('1+0', KEY, {
+    scenario: aScenario('1+0', `${KEY} --skip-workload apps/alder`, {
       kind: 'Database',
       past: 'young',
       startSeconds: 120,
@@ -160,7 +160,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     },
   },
   'one of two pollers that were cut off recovers': {
-    scenario: plainScenarioOf(20_234),
+    scenario: { ...plainScenarioOf(20_234), flags: `${KEY} --skip-workload apps/birch` },
     rules: ['W3 an alarm stays'],
     when: (failure) =>
       / is Unknown: .*it has stopped polling/.test(failure.message) &&
