@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 import { backupKey, openBundle, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { folderOf } from '../support/folder.ts';
 import { run } from '../support/run.ts';
+import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { toolPath } from '../tools/tools.ts';
 import { etcdHealth, TLS_REFUSAL, tryEtcdClient, tryFrontProxy } from './refusals.ts';
@@ -172,6 +173,6 @@ async function expectOldFrontProxyRefused(
 
 /** Whether a machine's Node is from its current boot. Just after a power cut, it still says Ready from the last one. */
 export async function reportsItsBoot(cluster: TalosCluster, name: string): Promise<boolean> {
-  const { stdout } = await cluster.kubectl(['get', 'node', name, '-o', 'jsonpath={.status.nodeInfo.bootID}']);
-  return stdout.trim() === cluster.machine(name).bootId();
+  const result = await cluster.kubectl(['get', 'node', name, '-o', 'jsonpath={.status.nodeInfo.bootID}']);
+  return succeeded('kubectl get node', result).trim() === cluster.machine(name).bootId();
 }
