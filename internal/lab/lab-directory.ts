@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
-import { readdir, readFile, rm, rmdir } from 'node:fs/promises';
+import { lstat, readdir, readFile, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeFolder, removeOwnIgnoreFile, shellQuote } from '../../pkg/files/index.ts';
 import { createProcesses, isStoreName, type ProcessIdentity } from '../store/index.ts';
 import { LabError } from './lab-error.ts';
+import { CLUSTER_FILES, madeInDirectory, madeInFolder } from './made-files.ts';
 import { writePrivate } from './private-file.ts';
 
 /** The record that marks a directory as used by a lab, for other processes to read. */
@@ -29,22 +30,20 @@ export function crashPath(directory: string): string {
   return join(labFolder(directory), 'crash.txt');
 }
 
-/** The files that the lab, or ichor while working on the lab, may create in the directory. */
-const CLUSTER_FILES =
-  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key|join)?rotation\.yaml|(talosconfig|(management\.)?kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|registered-as\.json|operations|documents|archive|lock|lab|\..+\.tmp)$/;
-
 /** Reads the `lab.json` of the lab in a directory, and checks whether the process that it names is alive. */
 export async function readLabRecord(
   directory: string,
 ): Promise<{ readonly record: LabRecord; readonly isAlive: boolean } | undefined> {
-  let text: string;
-  try {
-    text = await readFile(recordPath(directory), 'utf8');
-  } catch {
-    return undefined;
-  }
-  const record = JSON.parse(text) as LabRecord;
+  const record = await recordIn(directory).catch(() => undefined);
+  if (record === undefined) return undefined;
   return { record, isAlive: createProcesses().liveness(record.process) !== 'dead' };
+}
+
+/** A link to another lab's folder, or a file of the user that has the same name, is no record. */
+async function recordIn(directory: string): Promise<LabRecord | undefined> {
+  if (!(await lstat(labFolder(directory))).isDirectory()) return undefined;
+  const record = JSON.parse(await readFile(recordPath(directory), 'utf8')) as LabRecord;
+  return typeof record.madeDirectory === 'boolean' && typeof record.process.pid === 'number' ? record : undefined;
 }
 
 /** The result of claiming a directory. */
@@ -54,9 +53,9 @@ export interface Claim {
 }
 
 /**
- * Claims a directory for this process's lab. The directory must contain no cluster files, except those of a lab whose
- * process is dead, which are removed. Errors: `refused` if a lab is running there; `directory` if it contains another
- * cluster.
+ * Claims a directory for this process's lab. The directory must contain no cluster files and no `lab`, except those of
+ * a lab whose process is dead, which are removed. Errors: `refused` if a lab is running there; `directory` if it contains
+ * such files.
  */
 export async function claimDirectory(directory: string, now: number): Promise<Claim> {
   const found = await readLabRecord(directory);
@@ -69,7 +68,7 @@ export async function claimDirectory(directory: string, now: number): Promise<Cl
   }
   const isThere = existsSync(directory);
   if (found !== undefined) await removeFiles(directory);
-  else await refuseClusters(directory, isThere);
+  await refuseClusters(directory, isThere);
   await makeFolder(labFolder(directory));
   const record: LabRecord = {
     process: createProcesses().self(),
@@ -82,12 +81,21 @@ export async function claimDirectory(directory: string, now: number): Promise<Cl
 
 async function refuseClusters(directory: string, isThere: boolean): Promise<void> {
   const names = isThere ? await readdir(directory) : [];
-  const held = names.filter((name) => (CLUSTER_FILES.test(name) || isStoreName(name)) && name !== 'lab');
-  if (held.length === 0) return;
+  const held = names.filter((name) => CLUSTER_FILES.test(name) || isStoreName(name));
+  if (held.length === 0) return refuseFolder(directory);
   throw new LabError(
     'directory',
     `${directory} holds ${held.join(', ')} of a cluster that is not a lab; expected a new or an empty directory`,
     'A lab deletes its files when it stops. Choose another directory, and pass this one to --from to rehearse on it.',
+  );
+}
+
+async function refuseFolder(directory: string): Promise<void> {
+  if ((await lstat(labFolder(directory)).catch(() => undefined)) === undefined) return;
+  throw new LabError(
+    'directory',
+    `${labFolder(directory)} already exists, and a lab needs that name for its own files`,
+    'Choose a new or an empty directory.',
   );
 }
 
@@ -109,7 +117,10 @@ export async function releaseDirectory(directory: string): Promise<void> {
 export async function isReleased(directory: string, { madeDirectory }: LabRecord): Promise<boolean> {
   const names = await readdir(directory).catch(() => undefined);
   if (names === undefined) return true;
-  if (names.some((name) => CLUSTER_FILES.test(name))) return false;
+  const folder = labFolder(directory);
+  const left = await readdir(folder).catch(() => undefined);
+  // The folder stays if it has files of the user.
+  if (left !== undefined) return left.length > 0 && (await madeInFolder(folder)).length === 0;
   // An empty directory that the lab created has yet to be removed. One with unrelated files stays.
   return !madeDirectory || names.some((name) => name !== '.gitignore');
 }
@@ -120,12 +131,12 @@ function isOurs({ process: other }: LabRecord): boolean {
 }
 
 async function removeFiles(directory: string): Promise<void> {
-  const names = await readdir(directory).catch((): string[] => []);
-  // Remove the `lab` folder last, so that the next start finds `lab.json` and finishes an interrupted cleanup.
-  const ordered = [...names.filter((name) => name !== 'lab'), ...names.filter((name) => name === 'lab')];
-  for (const name of ordered) {
-    if (CLUSTER_FILES.test(name)) await rm(join(directory, name), { recursive: true, force: true });
-  }
+  const folder = labFolder(directory);
+  for (const path of await madeInDirectory(directory, folder)) await rm(path, { recursive: true, force: true });
+  // Until here, the next start finds `lab.json` and finishes an interrupted cleanup. It needs the configs for that.
+  for (const path of [recordPath(directory), ...(await madeInFolder(folder))])
+    await rm(path, { recursive: true, force: true });
+  await rmdir(folder).catch(() => undefined);
   await removeOwnIgnoreFile(directory).catch(() => undefined);
 }
 
