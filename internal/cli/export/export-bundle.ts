@@ -81,7 +81,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ? { exported: backup, steps: [] }
     : await exportForTool(invocation, cluster, { ...how, bundle });
   const { encrypted, fingerprint, certificates, notes: usage = [] } = exported;
-  await refuseOverwrite(invocation, cluster, earlier, encrypted);
+  await refuseOverwrite(invocation, cluster, earlier, exported);
   for (const warning of warnings) printLine(environment.stderr, `warning: ${warning}`);
   if (path === undefined) return writeToPipe(invocation, exported);
   const kept = (await earlier?.keepBeside(exported)) ?? [];

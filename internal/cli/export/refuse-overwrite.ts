@@ -1,5 +1,11 @@
 import { shellQuote } from '../../../pkg/files/index.ts';
-import { type FileContents, otherFields, placeOfMachineSecrets } from '../../operations/export/file-contents.ts';
+import type { ExportedBundle } from '../../operations/export/export-bundle.ts';
+import {
+  contentsOf,
+  type FileContents,
+  otherFields,
+  placeOfMachineSecrets,
+} from '../../operations/export/file-contents.ts';
 import type { EarlierExport } from '../../operations/export/overwrite.ts';
 import { exposureAdvice, exposuresOf } from '../../operations/stale/git-exposure.ts';
 import { someNames } from '../../rotation/names.ts';
@@ -14,25 +20,33 @@ export const READERS: Readonly<Record<string, string>> = {
   'cluster-api': 'kubectl apply',
 };
 
-/** Refuses an export that would remove a file's encryption or its owner's fields. `--force` does not override this. */
+const PARTIAL = 'may hold a whole bundle, and this export has only the changed fields';
+
+/**
+ * Refuses an export that would change a file's encryption, erase its owner's fields, or replace a whole bundle with a
+ * part of one. `--force` does not override this.
+ */
 export async function refuseOverwrite(
   invocation: Invocation,
   cluster: OpenedTarget | DeletedCluster,
   earlier: EarlierExport | undefined,
-  isEncrypted: boolean,
+  exported: ExportedBundle,
 ): Promise<void> {
   if (earlier === undefined) return;
   const { path, contents } = earlier;
   const format = text(invocation.options, 'format') ?? 'original';
   const others = otherFields(contents, format === 'original' ? (await cluster.store.readBundle()).expose() : undefined);
-  const exposure = isEncrypted ? undefined : exposureProblem(contents);
-  if (others.length === 0 && exposure === undefined) return;
+  const change = (await earlier.isEncryptedLike(exported)) ? undefined : encryptionProblem(contents, exported);
+  const shrinks = format === 'changed-fields' && others.length === 0 && !earlier.isPartial;
+  if (others.length === 0 && change === undefined && !shrinks) return;
   // The name in a damaged file could be a part of a key.
   const names = [...new Set(others.map(([name = '']) => name))].filter((name) => /^[\w.-]{1,40}$/.test(name));
   const loss = `has fields that this export would erase${names.length > 0 ? ` (${someNames(names)})` : ''}`;
-  const problems = [exposure, others.length > 0 && loss].filter(Boolean);
+  const problems = [change, others.length > 0 && loss, shrinks && PARTIAL].filter(Boolean);
   // `--recipient` writes an age file, which keeps no field either.
-  const ways = `${READERS[format] === undefined && others.length === 0 ? 'Use --recipient, or choose' : 'Choose'} another file.`;
+  const isAge = typeof contents.encryption === 'object' && contents.encryption.tool === 'age';
+  const takesRecipients = isAge && READERS[format] === undefined && others.length === 0 && !shrinks;
+  const ways = `${takesRecipients ? 'Name all its recipients with --recipient, or choose' : 'Choose'} another file.`;
   // A pipe of any other format would lose the retired keys.
   const pipe = ['terraform-json', 'changed-fields'].includes(format)
     ? await pipeAdvice(earlier, format, pipedExport(invocation, cluster, format))
@@ -44,10 +58,14 @@ export async function refuseOverwrite(
   );
 }
 
-function exposureProblem({ encryption }: FileContents): string | undefined {
-  if (encryption === undefined) return undefined;
-  const state = encryption === 'unknown' ? 'is encrypted or binary' : `is encrypted with ${encryption.tool}`;
-  return `${state}, and this export is plain text`;
+function encryptionProblem(file: FileContents, { bytes }: ExportedBundle): string {
+  const [before, after] = [stateOf(file), stateOf(contentsOf(bytes))];
+  return `is ${before}, and this export is ${before === after ? 'for other recipients' : after}`;
+}
+
+function stateOf({ encryption }: FileContents): string {
+  if (encryption === undefined) return 'plain text';
+  return encryption === 'unknown' ? 'encrypted or binary' : `encrypted with ${encryption.tool}`;
 }
 
 function pipedExport(invocation: Invocation, cluster: OpenedTarget | DeletedCluster, format: string): string {

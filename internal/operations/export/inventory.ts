@@ -32,8 +32,26 @@ export async function inventoryOfExport(document: BundleDocument): Promise<Inven
 
 /** What an export for age recipients holds, according to its header. Those of earlier releases do not say. */
 export function labelledInventory(bytes: Uint8Array): Inventory | undefined {
+  return labelIn(bytes, Label);
+}
+
+/** What else the header of an export for age recipients says. Those of 0.14.0 and earlier have neither field. */
+const Form = z.object({ recipients: z.string().optional(), isPartial: z.boolean().optional() });
+
+/** The header's label for an export. It has a digest of the recipients, which age itself does not record. */
+export function labelFor(inventory: Inventory, recipients: readonly string[], isPartial: boolean): string {
+  const digest = hash('sha256', [...new Set(recipients)].sort().join());
+  return JSON.stringify({ ...inventory, recipients: digest, isPartial });
+}
+
+/** For whom an export is encrypted, and whether it is only a part of a bundle, as far as its header says. */
+export function labelledForm(bytes: Uint8Array): z.infer<typeof Form> {
+  return labelIn(bytes, Form) ?? {};
+}
+
+function labelIn<T>(bytes: Uint8Array, schema: z.ZodType<T>): T | undefined {
   try {
-    return Label.parse(JSON.parse(ageLabelOf(bytes, 'the export') ?? ''));
+    return schema.parse(JSON.parse(ageLabelOf(bytes, 'the export') ?? ''));
   } catch {
     return undefined;
   }

@@ -6,6 +6,7 @@ import {
   decryptFile,
   type OpenBundleOptions,
   openBundle,
+  readersOf,
   type SecretsBundle,
 } from '../../../pkg/bundle/index.ts';
 import { readLimited, readProblem } from '../../../pkg/files/index.ts';
@@ -17,7 +18,7 @@ import { OperationError } from '../error.ts';
 import { writeSideFile } from '../handoff/private-file.ts';
 import type { ExportedBundle } from './export-bundle.ts';
 import { contentsOf, type FileContents } from './file-contents.ts';
-import { inventoryOf, inventoryOfExport, labelledInventory } from './inventory.ts';
+import { inventoryOf, inventoryOfExport, labelledForm, labelledInventory } from './inventory.ts';
 
 /** A file that an export is about to replace. */
 export interface EarlierExport {
@@ -25,6 +26,10 @@ export interface EarlierExport {
   /** Its content, if it can be opened. */
   readonly document: BundleDocument | undefined;
   readonly contents: FileContents;
+  /** Whether it is known to hold no more than the format `changed-fields` does. */
+  readonly isPartial: boolean;
+  /** Whether both files are plain, or are encrypted with one tool, and nothing shows that their recipients differ. */
+  isEncryptedLike(exported: ExportedBundle): Promise<boolean>;
   /** Copies the file if `exported` may lack one of its keys, and returns a warning that says so. */
   keepBeside(exported: ExportedBundle): Promise<string[]>;
 }
@@ -52,10 +57,23 @@ export async function checkOverwrite(
   const { live } = lossOf(held ?? {}, [stored, bare], history);
   if (live.length > 0)
     throw refusal(`is newer than this bundle, or of another cluster: this store does not know its ${live.join(', ')}`);
+  const contents = contentsOf(bytes, plain);
+  const isHidden = plain === undefined && contents.fields.length === 0;
   return {
     path,
     document,
-    contents: contentsOf(bytes, plain),
+    contents,
+    isPartial: isHidden ? labelledForm(bytes).isPartial === true : contents.fields.every(({ length }) => length === 1),
+    async isEncryptedLike(exported) {
+      const tool = toolOf(contents);
+      if (tool !== toolOf(contentsOf(exported.bytes))) return false;
+      if (tool === undefined) return true;
+      const [before, after] = [readersIn(bytes), readersIn(exported.bytes)];
+      const differs = before.some((each, index) => each && after[index] && each !== after[index]);
+      // An age file names no recipient, but the user's identity opens both files or neither.
+      const isChecked = tool === 'age' && before[0] !== undefined;
+      return !differs && (!isChecked || (plain !== undefined) === (await opens(exported.bytes, file)));
+    },
     async keepBeside({ inventory }) {
       // Another tool's format has no place for a retired key, so it is enough that the store has that of a bare bundle.
       const survivors = held?.attached.length === 0 ? [inventory, stored] : [inventory];
@@ -67,6 +85,26 @@ export async function checkOverwrite(
       ];
     },
   };
+}
+
+function toolOf({ encryption }: FileContents): string | undefined {
+  return typeof encryption === 'object' ? encryption.tool : encryption;
+}
+
+/** What a file's header, and then its label, say about its recipients. A damaged file says nothing. */
+function readersIn(bytes: Uint8Array): (string | undefined)[] {
+  try {
+    return [readersOf(bytes, 'the export'), labelledForm(bytes).recipients];
+  } catch {
+    return [];
+  }
+}
+
+function opens(bytes: Uint8Array, file: OpenBundleOptions): Promise<boolean> {
+  return decryptFile(bytes, file).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Names the copy of a replaced export after its keys, so that the same keys are kept only once. */

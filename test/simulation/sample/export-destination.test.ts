@@ -1,6 +1,8 @@
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, it } from 'vitest';
+import { createEnvelope } from '../../../pkg/bundle/index.ts';
 import { machineSecrets } from '../../builders/terraform.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 
@@ -38,12 +40,9 @@ it('--force erases no field that an export does not write', async () => {
   }
 });
 
-it('--force replaces an encrypted file only with an encrypted export', async () => {
+it('--force changes neither the tool that a file is encrypted with, nor whether it is encrypted', async () => {
   const { ichor, path, read } = await aCluster(1);
-  exited(await ichor(`${FORCE} ${RECIPIENT}`));
-  exited(await ichor(`${FORCE} ${RECIPIENT}`));
   const files = [
-    read('out'),
     `trustdinfo:\n  token: ENC[AES256_GCM,data:AA==,type:str]\n${SOPS}`,
     '$ANSIBLE_VAULT;1.1;AES256\n6162\n',
     '-----BEGIN PGP MESSAGE-----\n\nYWJj\n-----END PGP MESSAGE-----\n',
@@ -52,14 +51,59 @@ it('--force replaces an encrypted file only with an encrypted export', async () 
 
   for (const content of files) {
     writeFileSync(join(path, 'out'), content);
-    const [plain, forTool] = [await ichor(FORCE), await ichor(`${FORCE} --format terraform`)];
+    for (const options of ['', ' --format terraform', ` ${RECIPIENT}`]) {
+      const run = await ichor(FORCE + options);
 
-    exited(plain, 'refused');
-    expect(plain.stderr).toMatch(/is encrypted.*plain text\nUse --recipient, or choose another file\. [^|]*$/);
-    expect(forTool.stderr).toContain('plain text\nChoose another file.');
-    expect(read('out')).toBe(content);
-    exited(await ichor(`${FORCE} ${RECIPIENT}`));
+      exited(run, 'refused');
+      expect(run.stderr).toMatch(/is encrypted.*, and this export is .*\nChoose another file\. [^|]*$/);
+      expect(read('out')).toBe(content);
+    }
   }
+  writeFileSync(join(path, 'out'), read('secrets.yaml'));
+  expect((await ichor(`${FORCE} ${RECIPIENT}`)).stderr).toContain(
+    'is plain text, and this export is encrypted with age',
+  );
+  expect(read('out')).toBe(read('secrets.yaml'));
+});
+
+it('--force replaces an age file only for the same recipients', async () => {
+  const { ichor, path, read } = await aCluster(1);
+  const identity = await generateIdentity();
+  const recipient = await identityToRecipient(identity);
+  const mine = `--recipient ${recipient}`;
+  writeFileSync(join(path, 'key.txt'), identity);
+  exited(await ichor(`${FORCE} ${RECIPIENT}`));
+  exited(await ichor(`${FORCE} ${RECIPIENT}`));
+  const before = read('out');
+
+  for (const options of ['', ` ${mine}`, ` ${mine},${RECIPIENT.split(' ')[1]}`]) {
+    const run = await ichor(FORCE + options);
+
+    exited(run, 'refused');
+    expect(run.stderr).toContain('\nName all its recipients with --recipient, or choose another file.');
+    expect(read('out')).toBe(before);
+  }
+  // A file from age itself has no label, so only an identity can tell its recipient from another.
+  const envelope = createEnvelope({ recipients: [recipient] }, { armored: true });
+  writeFileSync(join(path, 'out'), await envelope.seal(Buffer.from(read('secrets.yaml')), 'out'));
+  exited(await ichor(`${FORCE} ${RECIPIENT} --identity key.txt`), 'refused');
+  exited(await ichor(`${FORCE} ${mine} --identity key.txt`));
+});
+
+it.each(['', ` ${RECIPIENT}`])('changed-fields replaces no whole bundle, only its own format%s', async (options) => {
+  const { ichor, read } = await aCluster(1);
+  const partial = `cluster bundle-export --force --format changed-fields${options} --to`;
+  exited(await ichor(FORCE + options));
+  exited(await ichor('cluster rotate --only talos-token --yes --follow --settle 1s'));
+  const before = read('out');
+
+  const run = await ichor(`${partial} out`);
+
+  exited(run, 'refused');
+  expect(run.stderr).toContain('may hold a whole bundle');
+  expect(read('out')).toBe(before);
+  exited(await ichor(`${partial} part`));
+  exited(await ichor(`${partial} part`));
 });
 
 it("--force replaces an export that has the bundle's own extra fields, or that was cut short", async () => {
