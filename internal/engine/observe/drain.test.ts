@@ -241,3 +241,20 @@ it.each([
   const cordon = { cordoned: true, cordonedByUs: false };
   expect(await aDrain({ ...options, cordon }).step([db('R1', { spec })])).toBe(step);
 });
+
+describe('two replicas that only the node can run, under a budget that needs one', () => {
+  const tolerations = [{ key: 'node.kubernetes.io/unschedulable', operator: 'Exists' }];
+  const tolerant = (layout) => db(layout, { spec: { ...ON_CP1, tolerations } });
+  const others = [budgetFor({ name: 'db' }, 1, 2), DNS];
+
+  it('leave one at a time if they tolerate the cordon, while the other tied pods keep running', async () => {
+    const drain = aDrain();
+    expect(await drain.steps(2, [tolerant('R1 R1'), ...others])).toEqual(['cordon', 'evict db-0']);
+    expect(await drain.step([tolerant('s1 R1'), ...others])).toBe('wait');
+    expect(await drain.step([tolerant('R1 R1'), ...others])).toMatch(/^evict db-\d$/);
+  });
+
+  it('block before the cordon if they do not', async () => {
+    expect(await aDrain().step([db('R1 R1', { spec: ON_CP1 }), ...others])).toBe('blocked');
+  });
+});

@@ -18,6 +18,8 @@ export function nextRound(context: Context, ways: Ways, down: readonly Outage[])
   if (moves.length > 0) return movesByRoom(context, ways, down);
   const awaited = returning(context, down);
   if (awaited.length > 0) return { going: [], awaited };
+  const inTurn = last.filter(takesTurns);
+  if (inTurn.length > 0) return nextMoves(context, inTurn, down);
   // From here on nothing is awaited, because a workload that has moved may need one that is about to stop.
   const mark = { takenDown: undefined };
   if (last.length === 0) return { going: storage.filter(({ holdsMajority }) => !holdsMajority), mark };
@@ -32,6 +34,11 @@ export function nextRound(context: Context, ways: Ways, down: readonly Outage[])
   // The others keep running while these use their grace periods.
   const slow = last.filter(({ graceMs }) => graceMs > shorterTimeoutMs(operation, context.settings));
   return { going: slow.length > 0 ? slow : last, mark };
+}
+
+/** A budget may let only one replica go at a time. That suffices for tied pods that come back despite the cordon. */
+function takesTurns({ bypassesCordon, budgets, replicas }: DrainedPod): boolean {
+  return bypassesCordon === true && budgets.length > 0 && (replicas?.here.length ?? 0) > 1;
 }
 
 /**

@@ -9,6 +9,7 @@ import { createMemberReader, type MemberReader } from '../workloads/members.ts';
 import { isServing } from '../workloads/pod-trouble.ts';
 import { controllerOf, isFinished, scanPods } from '../workloads/pods.ts';
 import { isCustomOwner, productOf } from '../workloads/signs.ts';
+import { bypassesCordon } from './drain-plan.ts';
 import { createTieReader, type TieReader } from './ties.ts';
 
 /**
@@ -64,6 +65,16 @@ export async function readBudgets(
   const tiedAmong = async (pods: readonly PodObject[]): Promise<number> =>
     (await Promise.all(pods.map(isTied))).filter(Boolean).length;
 
+  /** The most of a node's pods that its drain has down together. Those that come back despite the cordon take turns. */
+  async function countDownAtOnce(here: readonly PodObject[]): Promise<number> {
+    const { returning = [], others = [] } = Object.groupBy(here, (pod) =>
+      bypassesCordon(pod) && controllerOf(pod) ? 'returning' : 'others',
+    );
+    const countTied = async (pods: readonly PodObject[]): Promise<number> =>
+      isOnlyNode ? pods.length : tiedAmong(pods);
+    return Math.max(1, (await countTied(others)) + Math.min(1, await countTied(returning)));
+  }
+
   /** With a number as `minAvailable`, Kubernetes expects every pod that the budget selects, finished ones too. */
   async function countLeftovers(budget: DisruptionBudgetObject): Promise<number> {
     if (typeof budget.spec.minAvailable !== 'number') return 0;
@@ -80,7 +91,7 @@ export async function readBudgets(
     const pods = (await membersIn(pod.metadata.namespace ?? '')).flatMap((each) => each.pods);
     const healthy = pods.filter((each) => covers(budget, each) && isServing(each));
     const here = healthy.filter((each) => sharesNode(each, pod));
-    const downAtOnce = Math.max(1, isOnlyNode ? here.length : await tiedAmong(here));
+    const downAtOnce = await countDownAtOnce(here);
     if (!isRefused && (downAtOnce === 1 || healthy.length - downAtOnce >= desiredHealthy)) return undefined;
     // Kubernetes allows nothing while it cannot count the pods, as for `maxUnavailable` on an owner without a scale.
     if (expectedPods === 0) return 'exhausted';

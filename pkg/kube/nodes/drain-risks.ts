@@ -1,4 +1,5 @@
 import type { PodObject } from '../objects.ts';
+import { hasDataInEmptyDir } from '../workloads/empty-dirs.ts';
 import { isFinished } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { planDrain } from './drain-plan.ts';
@@ -29,7 +30,7 @@ export function podRisksOf(all: readonly PodObject[]): PodRisks {
       .evict.filter(({ unmanaged }) => unmanaged)
       .map(nameOf),
     emptyDirPods: evicted
-      .filter(keepsDataInEmptyDir)
+      .filter((pod) => hasDataInEmptyDir(pod) && !productOf(pod).hasOnlyScratch)
       .map(({ metadata }) => nameOf(metadata))
       .sort(),
     storagePods: pods.filter(holdsStorage).map(({ metadata }) => nameOf(metadata)),
@@ -38,17 +39,6 @@ export function podRisksOf(all: readonly PodObject[]): PodRisks {
       return servesVolumes ? { pod: nameOf(pod.metadata), reportedBy } : [];
     }),
   };
-}
-
-const SCRATCH = /^(\/var)?\/(tmp|run|cache)\/?$/;
-
-/** An emptyDir in memory does not count: the reboot empties it, with or without a drain. */
-function keepsDataInEmptyDir(pod: PodObject): boolean {
-  const mounts = (pod.spec.containers ?? []).flatMap(({ volumeMounts = [] }) => volumeMounts);
-  const isScratch = (volume: string): boolean =>
-    volume === 'tmp' || mounts.some(({ name, mountPath = '' }) => name === volume && SCRATCH.test(mountPath));
-  const onDisk = (pod.spec.volumes ?? []).filter(({ emptyDir }) => emptyDir && emptyDir.medium !== 'Memory');
-  return onDisk.some(({ name }) => !isScratch(name)) && !productOf(pod).hasOnlyScratch;
 }
 
 /** Whether the pod serves volumes or mounts a claim. */
