@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLAUSES } from './clauses.ts';
 import { Timestamp } from './fields.ts';
 
 /** The APIs whose logs name their clients. */
@@ -89,8 +90,6 @@ export const CLIENT_DESCRIPTIONS = {
 
 /** Reasons that concern clients and other access, with their advice. */
 export const CLIENT_REASONS = {
-  AwaitingClients:
-    'Give the clients new credentials; ichor cluster clients shows who has switched. To proceed without one, run ichor operation resume --waive-client NAME. To stop waiting, use --wait-for-clients 0s.',
-  UnknownTrust:
-    'A node trusts a CA or key that is not in the bundle, and a rotation would leave it in place. Remove it from the machine configs, but a CA only when and as ichor cluster status advises. If it is yours, give its fingerprint with --keep-trusted. ichor cluster access lists them.',
+  AwaitingClients: `Give the clients new credentials; ichor cluster clients shows who has switched. To proceed without one, run ichor operation resume --waive-client NAME. To stop waiting, ${CLAUSES.stopWaiting.cli} 0s.`,
+  UnknownTrust: `A node trusts a CA or key that is not in the bundle, and a rotation would leave it in place. Remove it from the machine configs, but a CA only when and as ichor cluster status advises. If it is yours, give ${CLAUSES.keepTrusted.cli}. ichor cluster access lists them.`,
 } as const;

@@ -10,6 +10,7 @@ export {
   sourceHint,
   stepText,
 } from './assessment.ts';
+export { CLAUSES, inBrowser } from './clauses.ts';
 export { ACKNOWLEDGED_BY_ANNOTATION, APPROVAL_ANNOTATION, APPROVED_BY_ANNOTATION } from './confirmations.ts';
 export { intentOf, subjectOf } from './earlier-statuses.ts';
 export {

@@ -1,3 +1,4 @@
+import { CLAUSES } from './clauses.ts';
 import { STORAGE_REASONS } from './key-storage.ts';
 
 /** The status reasons that only key rotations report, each with what the operator can do about it. */
@@ -16,6 +17,8 @@ export const KEY_REASONS = {
   ReadOnlyDeploy: 'The new keys are being added to the API servers, one at a time, for reading only.',
   WaitingApproval:
     'Every API server accepts the new keys, and none uses them yet. Approve with ichor cluster rotate --approve, or set spec.keyRotation.awaitApproval to false. If a policy created the operation, approve it there.',
+  AwaitingExport:
+    "Later etcd snapshots need the new encryption key, which exists only in this cluster. Run ichor cluster bundle-export, or set a policy's spec.export.recipients.",
   WritePromote: 'The API servers are switching to the new keys, one at a time.',
   Migrating: 'Stored objects are being rewritten with the new key.',
   MigrationFailed:
@@ -25,6 +28,5 @@ export const KEY_REASONS = {
   RemovingKeys: 'Keys that nothing needs any more are being removed from the API servers, one at a time.',
   AwaitingTokens:
     'Tokens signed by the old service-account key may still be in use. Wait, or restart the workloads that the message names.',
-  OldTokensInUse:
-    'Some tokens of the old service-account key will not be renewed automatically. Recreate the token Secrets or restart the clients that the message names, or resume with --old-tokens invalidate.',
+  OldTokensInUse: `Some tokens of the old service-account key will not be renewed automatically. Recreate the token Secrets or restart the clients that the message names, or ${CLAUSES.oldTokens.cli} invalidate.`,
 } as const satisfies Record<string, string>;

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLAUSES } from './clauses.ts';
 import { Timestamp } from './fields.ts';
 
 /** How many workloads the status names. `total` counts all of them. */
@@ -50,6 +51,10 @@ export const StaleWorkloadsStatus = z.strictObject({
     .array(z.strictObject({ owner: z.string(), reason: z.string(), procedure: z.string().optional() }))
     .max(MAX_NAMED_WORKLOADS)
     .optional(),
+  /** Those that the switch to the new CA waits for. */
+  awaited: z.array(z.string()).max(MAX_NAMED_WORKLOADS).optional(),
+  /** Those that got the skip annotation during that wait. */
+  released: z.array(z.string()).max(MAX_NAMED_WORKLOADS).optional(),
 });
 
 /** What the status keeps about restarts, so that a new process judges the pods as the last one did. */
@@ -62,14 +67,12 @@ export const RESTART_STATUS_FIELDS = {
 
 /** Reasons that concern pods and kubelets, with their advice. */
 export const WORKLOAD_REASONS = {
-  PublishingRootCABundle:
-    'Ichor writes both Kubernetes CAs to kube-root-ca.crt in every namespace. If a webhook or another controller rejects or reverts the change, exempt that ConfigMap, or resume with --root-ca-bundle skip.',
+  PublishingRootCABundle: `Ichor writes both Kubernetes CAs to kube-root-ca.crt in every namespace. If a webhook or another controller rejects or reverts the change, exempt that ConfigMap, or ${CLAUSES.skipRootCaBundle.cli} skip.`,
   ProjectingRootCABundle:
     'Kubelets are updating ca.crt in running pods, whose clients may take five more minutes to reread it. No action is needed.',
   RemovingRootCABundle:
     'Ichor restores kube-root-ca.crt and deletes the admission policy ichor-root-ca-bundle. This needs a working Kubernetes API.',
-  AwaitingWorkloadRestarts:
-    'Restart the workloads that ichor cluster status lists. To let Ichor restart them, run ichor operation resume --restart-policy needed. To continue without one, use --skip-workload.',
+  AwaitingWorkloadRestarts: `The new Kubernetes CA waits for restarts that only you can make. Take the steps that ichor cluster status lists. To continue without one, annotate it with ichor.maesh.dev/skip-restart=true, or ${CLAUSES.skipWorkload.cli}.`,
   WorkloadsListed: 'Ichor recorded which workloads still need a restart. ichor cluster status lists them.',
   KubeletCertificatePending:
     'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review its newest request (kubectl get csr) and run kubectl certificate approve.',

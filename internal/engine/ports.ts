@@ -13,6 +13,7 @@ import type {
   TrustdProbeOptions,
 } from '../../pkg/talos/index.ts';
 import type { Decision } from '../rotation/decision.ts';
+import type { KeyExport } from '../rotation/keys/observation.ts';
 import type { GoverningPolicy } from '../rotation/keys/pair.ts';
 import type { StorageFindings } from '../rotation/keys/storage-work.ts';
 import type { Observation } from '../rotation/observation.ts';
@@ -20,6 +21,7 @@ import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../
 import type { OnActivity } from './activity.ts';
 import type { JoinTools } from './join/tools.ts';
 import type { KeyTools } from './keys/tools.ts';
+import type { OwnPod } from './workloads/own-pod.ts';
 
 /** What the evacuation hook answered, as the status keeps it. */
 export type HookAnswer = NonNullable<EvacuationStatus['answer']>;
@@ -65,6 +67,8 @@ export interface Connections {
   probeHttps(probe: HttpsProbe): Promise<HttpsOutcome>;
   /** Whether a control plane's trustd accepts a token. */
   probeTrustd(options: TrustdProbeOptions): Promise<TokenProbe>;
+  /** The pod from which the connections are made, if Ichor must not restart it. */
+  readonly ownPod?: OwnPod | undefined;
 }
 
 /** The store as the engine uses it; each write is durable when its promise resolves. */
@@ -77,6 +81,8 @@ export interface EngineStore extends DocumentStore {
   access?(): Promise<ClusterAccess>;
   /** Whether the store is in the cluster that it describes. Known after `readState`. */
   isInside?(): boolean;
+  /** The exports of the key rotation's record. Absent for a directory. */
+  readKeyExport?(): Promise<KeyExport>;
   /** The RotationPolicies that select the cluster. A directory has none. */
   policies?(): Promise<readonly GoverningPolicy[]>;
   /** The other registered clusters that can be listed. Only those in the same namespace have a name. */

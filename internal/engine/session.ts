@@ -49,6 +49,7 @@ export interface Session {
   /** What blocked the eviction of each pod in the last drain, by `namespace/name`. */
   readonly drainHeld: Map<string, string>;
   readonly restarts: RestartRequests;
+  readonly ownPod?: Connections['ownPod'];
   close(): void;
 }
 
@@ -83,6 +84,7 @@ export function createSession(
     },
     drainHeld: new Map(),
     restarts: new Map(),
+    ownPod: ports.connections.ownPod,
     close() {
       talos.close();
       kube.close();

@@ -42,7 +42,7 @@ export interface IchorOptions {
 }
 
 /** Progress lines start with the time of day. */
-const PROGRESS = /^\d\d:\d\d:\d\d /;
+const PROGRESS = /^\d\d:\d\d:\d\dZ /;
 
 /** Whether the output has a progress line, which shows that the process has begun to run or follow a rotation. */
 export function hasProgress(output: string): boolean {

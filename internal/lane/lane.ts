@@ -13,7 +13,8 @@ import { runLane } from './run.ts';
 import { STEPS } from './steps/index.ts';
 
 /** The cluster to verify, wherever its state is stored. */
-export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints' | 'setPaused'> {
+export interface LaneTarget
+  extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints' | 'operations' | 'setPaused'> {
   readonly kind: 'directory' | 'controller';
   /** The arguments that make `ichor` work on this cluster. */
   readonly selection: readonly string[];
@@ -40,7 +41,7 @@ export async function laneOn(
   target: LaneTarget,
   run: LaneRun,
 ): Promise<{ readonly report: LaneReport; readonly files: readonly string[] }> {
-  const { audit, bundle, changeEndpoints, setPaused, selection, readContext } = target;
+  const { audit, bundle, changeEndpoints, operations, setPaused, selection, readContext } = target;
   const { reports, ask, say, clock, command, killController, cluster, interrupted } = run;
   const secrets = [await bundle()];
   await makeFolder(reports);
@@ -59,6 +60,7 @@ export async function laneOn(
     audit,
     bundle,
     changeEndpoints,
+    operations,
     setPaused,
     reboots: run.reboots,
     power: powerOf(run),

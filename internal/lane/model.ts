@@ -1,3 +1,4 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { AuditLine } from './audit.ts';
@@ -82,6 +83,8 @@ export interface LaneContext {
   readonly interrupted?: AbortSignal | undefined;
   /** Reads the current audit log. */
   audit(): Promise<readonly AuditLine[]>;
+  /** Reads the stored operations. */
+  operations(): Promise<readonly TalosOperation[]>;
   /** Pauses or resumes an operation, without the delay of starting a process. */
   setPaused(operation: string, paused: boolean): Promise<void>;
   /** Reads the current bundle. */

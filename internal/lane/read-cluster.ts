@@ -102,7 +102,7 @@ export function createReadings(machines: readonly Machine[], connections: Connec
       anyKube(async (client) => {
         await client.request({
           method: 'DELETE',
-          path: `${configMaps}/${name}`,
+          path: configMaps + pathOf(name),
           doing: `delete the ConfigMap ${NAMESPACE}/${name}`,
         });
       }),

@@ -1,7 +1,8 @@
 import { relative } from 'node:path';
 import { isRepair, sourceName, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { sealingKey } from '../../pkg/bundle/index.ts';
 import { areLabAddresses } from '../../pkg/net/lab-network.ts';
-import { type SourceOutcome, stepsAfterwards } from '../rotation/owner-steps/afterwards.ts';
+import { type BundleFacts, type SourceOutcome, stepsAfterwards } from '../rotation/owner-steps/afterwards.ts';
 import { type HandOff, stepsBeforeSwitch } from '../rotation/owner-steps/before-switch.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { readEvidence } from './evidence.ts';
@@ -37,7 +38,7 @@ export async function readStepsAfterwards(store: ClusterStore, operation: TalosO
   const steps = stepsAfterwards(operation, {
     ...(evidence?.uid === metadata.uid && evidence),
     merges: await mergesCredentials(store),
-    unexported: await unexportedName(store).catch(unread),
+    ...(await readBundleFacts(store).catch(unread)),
     isController: store.directory === undefined,
     source: await sourceOutcome(store, operation).catch(unread),
     policies: spec.rotation?.compromised ? await store.policies?.().catch(unread) : undefined,
@@ -63,6 +64,12 @@ export async function sourceOutcome(store: ClusterStore, { spec }: TalosOperatio
     remaining: partial?.remaining ?? [],
     onlyInStore: (await store.listDocuments()).filter(isKeyDocument),
   };
+}
+
+/** What the steps after a change of the bundle depend on. A user who may not read the bundle gets the usual steps. */
+export async function readBundleFacts(store: ClusterStore): Promise<BundleFacts> {
+  const bundle = (await store.readBundle().catch(() => undefined))?.bundle;
+  return { unexported: await unexportedName(store), isIdentityWeak: bundle && sealingKey(bundle) === undefined };
 }
 
 /** Names the copy that keeps the bundle's keys until they are exported, if there is one. */

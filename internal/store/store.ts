@@ -1,6 +1,7 @@
 import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { AdminExpiry } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
+import type { KeyExport } from '../rotation/keys/observation.ts';
 import type { GoverningPolicy } from '../rotation/keys/pair.ts';
 import type { LastExport } from './directory/last-export.ts';
 import type { LockOwner } from './directory/lock.ts';
@@ -76,6 +77,8 @@ export interface UnexportedCopy {
 /** Where a directory has a rotation's keys besides the bundle, which its owner's tools may overwrite. */
 export interface KeptKeys {
   readonly bundlePath: string;
+  /** The home directory that gets a copy of a new talosconfig. Absent if no command may write one. */
+  readonly home?: string | undefined;
   copies(): Promise<readonly UnexportedCopy[]>;
   /** `isCovered`: the bundle has each of its secrets that may be in use. */
   lastExport(): Promise<(LastExport & { readonly isCovered: boolean }) | undefined>;
@@ -105,6 +108,10 @@ export interface ClusterStore extends DocumentStore {
   policies?(): Promise<readonly GoverningPolicy[]>;
   /** Whether the controller has the only copy of a running rotation's keys. Absent for a directory. */
   isExportDue?(): Promise<boolean>;
+  /** The exports of the key rotation's record. Absent for a directory. */
+  readKeyExport?(): Promise<KeyExport>;
+  /** The exports that may hold the cluster identity, if the store is inside the cluster. */
+  readIdentityExports?(): Promise<IdentityExports | undefined>;
 
   /** Reads the bundle with its text. A missing or damaged bundle is an error, and is never regenerated. */
   readBundle(): Promise<BundleDocument>;
@@ -174,4 +181,12 @@ export interface ClusterStore extends DocumentStore {
   readTalosconfig(): Promise<string>;
   /** Records when the admin credentials expire. Only a store that does not hold the user's credentials has this. */
   noteAdminExpiry?(seen: readonly AdminExpiry[]): Promise<void>;
+}
+
+/** Where the cluster identity, which encrypts Ichor's backups, exists besides the cluster itself. */
+export interface IdentityExports {
+  /** The owner has registered or exported a bundle with it. */
+  readonly isExported: boolean;
+  /** The encrypted exports that a policy has made, newest first. */
+  readonly ofPolicy: readonly Uint8Array[];
 }

@@ -62,6 +62,7 @@ export function aLane(
     },
     clock,
     audit: async () => [...world.trail],
+    operations: async () => [],
     setPaused: async (_operation, paused) => {
       world.paused = paused;
     },

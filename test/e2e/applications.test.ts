@@ -12,11 +12,13 @@ import {
   installApplications,
   logsInToVault,
   publish,
+  successesOf,
   untilServing,
 } from '../talos/real-applications.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
 import { startIchor } from './ichor-process.ts';
+import { annotateAsPrinted, removeAnnotations, untilAwaited } from './owner-restarts.ts';
 import { terminalIn } from './terminal.ts';
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['micromamba'], root: true, linux: true };
@@ -24,6 +26,7 @@ const EVENTUALLY = { timeout: 180_000, interval: 2_000 };
 const HAND_OFF = 5;
 const CHECK_FAILED = 11;
 const KILLED = 137;
+const ON_DELETE = ['apps/StatefulSet/rereading', 'apps/StatefulSet/vault'];
 
 describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
   const stack = new AsyncDisposableStack();
@@ -32,6 +35,7 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
   let directory: OperatorDirectory;
   let ichor: ReturnType<typeof terminalIn>;
   let ownersPods: string;
+  let awaited: string[];
   let firstExit: number;
   let summary: string;
 
@@ -74,18 +78,26 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
     await waitFor('a login to Vault', 120_000, nextLogin);
     ownersPods = await readOwnersPods();
 
-    // The new CA cuts Vault off, so it is never seen to reread its token, and the rotation waits for it.
+    // This owner releases the switch without Vault's reload. `vault-restart.test.ts` takes that step.
     const first = ichor.start('cluster rotate --all --yes --follow');
+    awaited = await untilAwaited(first, 1_800_000);
+    for (const owner of awaited) await annotateAsPrinted(directory.path, first.output(), owner);
+    // The new CA cuts Vault off, so it is never seen to reread its token, and the rotation waits for it.
     const waitsForVault = () => /to reread their tokens, unless [^.]*\/vault/.test(first.output().replace(/\s+/g, ' '));
     await waitFor('the wait for Vault', 1_800_000, () => waitsForVault() || first.child.exitCode !== null, 1_000);
     first.kill9();
     firstExit = await first.ended;
     summary = await ichor.run('cluster rotate --skip-workload apps/vault --yes --follow');
+    await removeAnnotations(directory.path, summary, awaited);
     await directory.handBack();
     await publish(cluster, 'after');
   }, 3_600_000);
 
   afterAll(() => stack.disposeAsync(), 300_000);
+
+  it('holds the switch for the two workloads that it cannot restart', () => {
+    expect(awaited).toEqual(ON_DELETE);
+  });
 
   it('keeps the old service-account key for Vault until it is skipped', () => {
     expect(firstExit).toBe(KILLED);
@@ -102,10 +114,7 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
   });
 
   it.each(['caching', 'rereading'] as const)('leaves the %s client with API access', async (name) => {
-    const successes = async () => {
-      const { requests, failures } = JSON.parse(await call(cluster, name, '/stats'));
-      return requests - failures;
-    };
+    const successes = () => successesOf(cluster, name);
     const soFar = await successes();
     await expect.poll(successes, EVENTUALLY).toBeGreaterThan(soFar);
   });

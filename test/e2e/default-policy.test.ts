@@ -12,13 +12,12 @@ import {
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { rotateWithController } from './controller-rotation.ts';
-import { startIchor } from './ichor-process.ts';
 import { NAMESPACE, selfHostingCluster } from './self-hosted.ts';
+import { expectCheckPasses } from './status-check.ts';
 import { terminalIn } from './terminal.ts';
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['micromamba', 'helm', 'nft'], root: true, linux: true };
 const EVENTUALLY = { timeout: 180_000, interval: 2_000 };
-const PENDING = 12;
 
 /** Traefik and Prometheus learn of a new pod only through the Kubernetes API. */
 async function expectWorking(cluster: TalosCluster): Promise<void> {
@@ -27,16 +26,6 @@ async function expectWorking(cluster: TalosCluster): Promise<void> {
   await expect
     .poll(() => call(cluster, 'prometheus', '/api/v1/targets'), EVENTUALLY)
     .toContain('"__meta_kubernetes_pod_name":"after"');
-}
-
-async function expectCheckPasses(home: string, target: string[]): Promise<void> {
-  const codes: number[] = [];
-  async function check(): Promise<number> {
-    codes.push(await startIchor(['cluster', 'status', '--check', ...target], { home, echo: true }).ended);
-    return codes.at(-1);
-  }
-  await expect.poll(check, { timeout: 420_000, interval: 15_000 }).not.toBe(PENDING);
-  expect(codes.at(-1)).toBe(0);
 }
 
 describeReal('a rotation that names no restart policy', NEEDS, () => {

@@ -80,7 +80,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
       timeoutMs: BUSY_ATTEMPT_MS,
     });
     const hand = followKubeconfig(kubeconfig, traffic);
-    const targets = ['--all', '--previous-bundle', 'remove', '--restart-policy', 'system'];
+    const targets = ['--all', '--previous-bundle', 'remove'];
     const args = ['cluster', 'rotate-ca', '--dir', directory.path, '--yes', '--follow', ...targets];
 
     const certificates = new Map<string, string>();
@@ -115,13 +115,13 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
     await expectHealthy(cluster);
     await expectValidConfigurations(cluster);
     await expectOldRefused(cluster, before, CA_TARGETS);
-    // This policy restarts neither the aggregated API nor the client. Both work because they reload their CAs.
     expect(await workloads.pings('reload')).toBe(true);
-    await waitFor(
-      'a request that succeeds',
-      60_000,
-      async () => (await workloads.client('reload')).failuresInARow === 0,
-    );
+    for (const reading of ['reload', 'once'] as const)
+      await waitFor(
+        'a request that succeeds',
+        60_000,
+        async () => (await workloads.client(reading)).failuresInARow === 0,
+      );
   }, 5_400_000);
 });
 

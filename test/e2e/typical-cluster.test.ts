@@ -34,6 +34,7 @@ import { toolPath } from '../tools/tools.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
 import { type Before, bundleIn, expectHealthy, expectOldRefused, takeBefore } from './end-state.ts';
 import { readAudit, startIchor } from './ichor-process.ts';
+import { annotateAsPrinted, untilAwaited } from './owner-restarts.ts';
 
 const NEEDS = {
   tools: ['machined', 'talosctl', 'kubectl', 'etcdctl', 'kube-proxy'],
@@ -44,6 +45,7 @@ const NEEDS = {
 
 const NAME = 'typical';
 const SECRETS = 50;
+const LEGACY = 'refused/Deployment/legacy';
 const SERVER_TLS_BOOTSTRAP = 'apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  serverTLSBootstrap: true\n';
 
 async function p384Bundle(): Promise<string> {
@@ -112,6 +114,7 @@ describeReal(
     let directory: OperatorDirectory;
     let before: Before;
     let oldBundle: string;
+    let awaited: string[];
     let code: number;
     let printed: string;
     let lifts = 0;
@@ -202,6 +205,8 @@ describeReal(
       await using _counting = runOperator(kubeconfig, replicaCounter(readyReplicas));
       const ichor = startIchor([...args, '--yes', '--follow'], { ...workstation, echo: true });
       stack.defer(() => ichor.kill9());
+      awaited = await untilAwaited(ichor, 3_000_000);
+      for (const owner of awaited) await annotateAsPrinted(directory.path, ichor.output(), owner);
       const isPastIssuing = (): boolean => readAudit(directory.path).some(({ stage }) => stage === 'Rewriting');
       await waitFor('Rewriting', 3_600_000, () => isPastIssuing() || ichor.child.exitCode !== null, 1_000);
       podStatuses.afterIssuing = await countPodStatuses();
@@ -223,8 +228,9 @@ describeReal(
       expect(printed).toMatch(/verified indirectly, from what the nodes report: [^.]*apid of w1[^.]*trustd of cp1/);
     });
 
-    it('is never blocked', () => {
-      expect(printed).not.toMatch(/\bblocked\b/i);
+    it('blocks only for the application that it cannot restart', () => {
+      expect(awaited).toEqual([LEGACY]);
+      expect(printed).not.toMatch(/\bblocked\b(?!, AwaitingWorkloadRestarts)/i);
     });
 
     it('verifies the renewed tokens on the nodes, and does not wait for them to expire', () => {
@@ -260,7 +266,7 @@ describeReal(
     it('names the application whose replacement Pod Security would refuse, and leaves it running', async () => {
       expect(onWorker(firstPods, 'refused')).toHaveLength(1);
       expect(onWorker(await running(), 'refused')).toEqual(onWorker(firstPods, 'refused'));
-      expect(printed).toContain('refused/Deployment/legacy');
+      expect(printed).toContain(LEGACY);
       expect(printed).toMatch(/up to [\w ]+ for old tokens/);
     });
 

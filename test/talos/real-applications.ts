@@ -1,4 +1,6 @@
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { parseAllDocuments } from 'yaml';
 import type { KubeClient } from '../../pkg/kube/index.ts';
 import { tokenFor } from '../real/ui/kubernetes.ts';
 import { ensureTools } from '../tools/tools.ts';
@@ -11,8 +13,18 @@ import { waitFor } from './wait.ts';
 
 const VERSIONS = { vault: '2.0.1', traefik: '3.7.1', prometheus: '2.34.0' };
 
-/** Where the workloads of `real-applications.yaml` listen on the worker. */
-const PORTS = { vault: 8200, traefik: 8000, prometheus: 9090, caching: 9191, rereading: 9192 };
+/** Where the workloads of `real-applications.yaml` and `prometheus-stack.yaml` listen on the worker. */
+const PORTS = {
+  vault: 8200,
+  traefik: 8000,
+  prometheus: 9090,
+  caching: 9191,
+  rereading: 9192,
+  second: 9193,
+  sidecar: 9194,
+};
+
+const DEPLOYMENTS = ['traefik', 'prometheus', 'caching'];
 
 export async function applicationImages(): Promise<string[]> {
   await ensureTools(RIG_TOOLS);
@@ -25,14 +37,27 @@ export async function clusterForApplications(name: string): Promise<TalosCluster
   return talosCluster({ name, controlPlanes: 1, workers: 1, images, patches: { controlPlane: [KUBE_PROXY_PATCH] } });
 }
 
-async function applyManifests(cluster: TalosCluster): Promise<void> {
-  succeeded('apply', await cluster.kubectl(['apply', '-f', join(import.meta.dirname, 'real-applications.yaml')]));
+/** Applies the named workloads, and the objects that all of them share. */
+async function applyManifests(cluster: TalosCluster, names: readonly string[]): Promise<void> {
+  const files = ['real-applications.yaml', 'prometheus-stack.yaml'];
+  const texts = await Promise.all(files.map((file) => readFile(join(import.meta.dirname, file), 'utf8')));
+  const input = texts
+    .flatMap((text) => parseAllDocuments(text).map((document) => document.toJS()))
+    .filter(({ apiVersion, metadata }) => apiVersion !== 'apps/v1' || names.includes(metadata.name))
+    .map((object) => JSON.stringify(object))
+    .join('\n');
+  succeeded('apply', await cluster.kubectl(['apply', '-f', '-'], { input }));
+}
+
+/** Installs Prometheus with its database in an emptyDir, and waits until it is ready. */
+export async function installPrometheusStack(cluster: TalosCluster): Promise<void> {
+  await applyManifests(cluster, ['prometheus-main']);
+  await waitFor('Prometheus', 300_000, () => call(cluster, 'prometheus', '/-/ready'), 2_000);
 }
 
 /** Installs the applications that Ichor can restart, and waits until Traefik and Prometheus answer. */
 export async function installDeployments(cluster: TalosCluster): Promise<void> {
-  await applyManifests(cluster);
-  succeeded('delete', await cluster.kubectl(['-n', 'apps', 'delete', 'statefulsets', '--all']));
+  await applyManifests(cluster, DEPLOYMENTS);
   await untilServing(cluster);
 }
 
@@ -43,9 +68,15 @@ export async function untilServing(cluster: TalosCluster): Promise<void> {
   await waitFor('Prometheus', 300_000, () => call(cluster, 'prometheus', '/-/ready'), 2_000);
 }
 
-/** Applies the manifests, and enables Vault's Kubernetes auth with the token and `ca.crt` of its pod. */
+/** Installs every workload of `real-applications.yaml`. */
 export async function installApplications(cluster: TalosCluster): Promise<void> {
-  await applyManifests(cluster);
+  await applyManifests(cluster, [...DEPLOYMENTS, 'rereading']);
+  await installVault(cluster);
+}
+
+/** Installs Vault, and enables its Kubernetes auth with the token and `ca.crt` of its pod. */
+export async function installVault(cluster: TalosCluster): Promise<void> {
+  await applyManifests(cluster, ['vault']);
   await waitFor('Vault', 600_000, () => writeVault(cluster, 'sys/auth/kubernetes', { type: 'kubernetes' }), 2_000);
   await writeVault(cluster, 'auth/kubernetes/config', { kubernetes_host: 'https://10.96.0.1' });
   await writeVault(cluster, 'auth/kubernetes/role/client', {
@@ -67,6 +98,12 @@ export async function call(
   const body = await response.text();
   if (!response.ok) throw new Error(`${name} answered ${response.status}: ${body}`);
   return body;
+}
+
+/** How many of a client's requests to the Kubernetes API have succeeded since it started. */
+export async function successesOf(cluster: TalosCluster, name: keyof typeof PORTS): Promise<number> {
+  const { requests, failures } = JSON.parse(await call(cluster, name, '/stats'));
+  return requests - failures;
 }
 
 function writeVault(cluster: TalosCluster, path: string, data: object): Promise<string> {

@@ -1,11 +1,11 @@
 import type { KeyIdentity, KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
-import { skippedAsBroken } from '../../rotation/keys/broken-workloads.ts';
 import { KEPT_KEYS_CHECK, PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { kmsUnchanged } from '../../rotation/keys/kms.ts';
 import { PURGE_CHECK } from '../../rotation/keys/purged.ts';
 import { CHANGED_OBJECTS_CHECK } from '../../rotation/keys/rewritten.ts';
+import { skippedAsBroken } from '../../rotation/keys/workload-evidence.ts';
 
 /** The key identifiers and the progress from a key rotation's status, as pairs of label and value. */
 export function keyFacts({

@@ -25,13 +25,14 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
     const talosconfig = await (kind === 'directory' ? store.readTalosconfig() : readFile(path, 'utf8'));
     return selectContext(parseTalosconfig(talosconfig, path), path, undefined);
   }
-  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'readProxies' | 'bundle' | 'setPaused'> = {
+  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'readProxies' | 'bundle' | 'operations' | 'setPaused'> = {
     kind,
     readContext,
     async readProxies() {
       const access = await store.access();
       return (api, address) => access[`${api}Proxy`] ?? proxyFromEnvironment(address, invocation.environment.env);
     },
+    operations: () => store.listOperations(),
     setPaused: (name, paused) => setPaused(store, invocation.environment.clock, name, paused),
     bundle: async () => (await store.readBundle()).bundle,
   };

@@ -24,7 +24,7 @@ it("prints only a test rotation's stages, and its blocks with their advice", () 
   const relay = createRelay({ say: (line) => said.push(line) });
   const shown = ['stage Issuing', '  blocked, NodeNotReady: w1', '    Check w1.'];
 
-  for (const text of [...shown, '  rebooting cp1', '    scanning etcd']) relay(`12:00:00 ${text}`);
+  for (const text of [...shown, '  rebooting cp1', '    scanning etcd']) relay(`12:00:00Z ${text}`);
 
-  expect(said).toEqual(shown.map((text) => `  12:00:00 ${text}`));
+  expect(said).toEqual(shown.map((text) => `  12:00:00Z ${text}`));
 });

@@ -15,6 +15,10 @@ const CREDENTIAL_ID = `${PREFIX}credential-id`;
 const ISSUED_ID = `${PREFIX}issued-credential-id`;
 const POD_NAME = `${PREFIX}pod-name`;
 const POD_UID = `${PREFIX}pod-uid`;
+const STALE_TOKEN = 'authentication.k8s.io/stale-token';
+
+/** The age from which an API server finds a mounted token stale. */
+const STALE_AFTER_MS = 3_607_000;
 
 const COMPONENT_USER =
   /^(system:(node:.+|apiserver|kube-controller-manager|kube-scheduler|kube-proxy|anonymous)|talos:admin|apiserver-kubelet-client)$/;
@@ -52,6 +56,7 @@ export function parseAuditEvent(line: string, node?: string): AuditEvent | undef
     agent,
     pod: lastOf(pod).slice(0, 253) || undefined,
     podUid: lastOf(podUid).slice(0, 64) || undefined,
+    tokenIssuedBy: issuedBy(textOf(fieldsOf(event.annotations)[STALE_TOKEN]), time),
     isWatch: event.verb === 'watch',
     resource: printable(
       textOf(fieldsOf(event.objectRef).resource) || textOf(event.requestURI).replace(/\?.*/s, ''),
@@ -68,6 +73,12 @@ export function parseAuditEvent(line: string, node?: string): AuditEvent | undef
     endedAt: hasEnded ? loggedAt : undefined,
     issuedId: issuedId === '' ? undefined : printable(issuedId, 80),
   };
+}
+
+/** The annotation says for how many whole seconds the token has been stale, a moment after the request arrived. */
+function issuedBy(annotation: string, time: number): number | undefined {
+  const seconds = /seconds after warning threshold: (\d{1,10})$/.exec(annotation)?.[1];
+  return seconds === undefined ? undefined : time - STALE_AFTER_MS - (Number(seconds) - 1) * 1_000;
 }
 
 function kindOf(user: string, credentialId: string, isBoundToPod: boolean): CredentialKind {

@@ -9,6 +9,8 @@ export interface Request extends Caller {
   /** The pod that the request's token is bound to. */
   readonly pod?: string | undefined;
   readonly podUid?: string | undefined;
+  /** If the API server found the token stale, the latest time at which it can have been issued. */
+  readonly tokenIssuedBy?: number | undefined;
   readonly isWatch?: boolean;
   /** The resource that it asks for, such as `pods`, or else its path. */
   readonly resource?: string;

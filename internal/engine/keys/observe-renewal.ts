@@ -4,6 +4,7 @@ import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
 import type { OldTokens, TokenFile, TokenNode } from '../../rotation/keys/observation.ts';
 import type { Reading } from '../../rotation/observation.ts';
 import { isRestartedBy } from '../../rotation/workloads/model.ts';
+import { restartsInPlace } from '../../rotation/workloads/verdict.ts';
 import type { readKeyRecord } from '../../store/key-record.ts';
 import type { Memory, ObserveInput } from '../observe/observe.ts';
 import { readingOf } from '../unknown.ts';
@@ -19,8 +20,8 @@ type Listed = Reading<OldTokens> | undefined;
 type KeyRecord = Reading<Awaited<ReturnType<typeof readKeyRecord>>>;
 
 /**
- * Lists the old tokens, and under the policy `Needed` adds which were renewed. A workload's habit depends on when its
- * token was renewed, so a list that was made without knowing that, as after a resume, is made again.
+ * Lists the old tokens, and under the policy `Needed` adds which were renewed. A workload's habit and its restart in
+ * place depend on when its token was renewed, so a list that was made without knowing that, as after a resume, is made again.
  */
 export async function withRenewal(
   input: ObserveInput,
@@ -31,7 +32,11 @@ export async function withRenewal(
   const countRenewed = (): number => [...renewedAt.values()].filter(Number.isFinite).length;
   const before = countRenewed();
   const tokens = await readRenewals(input, await list(), record);
-  const isOpen = tokens?.known && tokens.value.holders.some(({ tokenHabit }) => tokenHabit === 'may-reread');
+  const isOpen =
+    tokens?.known &&
+    tokens.value.holders.some(
+      (each) => each.tokenHabit === 'may-reread' || restartsInPlace(input.operation.spec, each),
+    );
   return isOpen && countRenewed() > before ? readRenewals(input, await list(), record) : tokens;
 }
 
@@ -50,7 +55,10 @@ async function readRenewals(
   caches.set(memory, { convergedAt, renewed });
 
   const running = tokens.holders.filter(
-    (each) => !isRestartedBy('Needed', each) || (each.heldBy ?? each.tokenHabit) !== undefined,
+    (each) =>
+      !isRestartedBy('Needed', each) ||
+      (each.heldBy ?? each.tokenHabit) !== undefined ||
+      restartsInPlace(operation.spec, each),
   );
   // Reading stops at a node's first old token, so the pods that may use theirs come first.
   const ordered = running.toSorted((a, b) => Number(a.usesApi === false) - Number(b.usesApi === false));

@@ -1,6 +1,7 @@
 import { restartPolicyOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   groupPodOwners,
+  hasStartedSince,
   isRestartAfter,
   type KubeClient,
   listTokenSecrets,
@@ -10,6 +11,8 @@ import {
   tokenLifetimes,
   unreadySince,
 } from '../../../pkg/kube/index.ts';
+import { hasDatabaseInEmptyDir } from '../../../pkg/kube/workloads/empty-dirs.ts';
+import { wasRestartedInPlace } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import { tokenPaths } from '../../../pkg/kube/workloads/tokens.ts';
 import { isTokenOf, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
@@ -49,6 +52,7 @@ export async function readOldTokens(
       createdUntil: parseTime(signingSince) ?? Number.POSITIVE_INFINITY,
       startedAt: Date.parse(metadata.creationTimestamp),
       excluded: spec.excludeNodes,
+      hasRestarted: (pod) => hasNewToken(pod, parseTime(convergedAt), survey.callers.renewedAt.get(pod.metadata.uid)),
       withFiles: restartPolicyOf(spec) === 'Needed' && convergedAt !== undefined,
     }),
     listTokenSecrets(client),
@@ -67,12 +71,16 @@ export async function readOldTokens(
       entry.workload = { ...entry.workload, ...(hasBegun ? withoutHabit : facts) };
     }
   }
+  const log = { since: survey.callers.completeSince(planes), until: survey.callers.endsAt };
   const policy = convergedAt === undefined ? 'Never' : restartPolicyOf(spec);
   const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
   // The certain restarts go first.
   entries.sort((a, b) => Number('tokenHabit' in a.workload) - Number('tokenHabit' in b.workload));
   const query = {
     policy,
+    change: 'key' as const,
+    isRenewed: (uid: string): boolean => Number.isFinite(survey.callers.renewedAt.get(uid)),
+    ownPod: survey.ownPod,
     now,
     aheadMs,
     changedAt,
@@ -92,6 +100,7 @@ export async function readOldTokens(
   }
   const holders = await readRollouts(client, query, entries);
   return {
+    ...(Number.isFinite(log.since) && { log }),
     holders: holders.map((holder) => ({ lifetimes: [], ...holder })),
     secrets: secrets
       .filter(({ token }) => (next ? !isTokenOf(token, next) : isTokenOf(token, old)))
@@ -104,12 +113,13 @@ interface HolderQuery {
   readonly startedAt: number;
   /** Nodes whose pods nothing waits for. */
   readonly excluded: readonly string[] | undefined;
+  readonly hasRestarted: (pod: PodObject) => boolean;
   readonly withFiles: boolean;
 }
 
 async function listHolders(
   client: KubeClient,
-  { createdUntil, startedAt, excluded, withFiles }: HolderQuery,
+  { createdUntil, startedAt, excluded, hasRestarted, withFiles }: HolderQuery,
 ): Promise<(Entry & { group: PodGroup })[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
@@ -120,7 +130,7 @@ async function listHolders(
   const owners = await groupPodOwners(client, {}, (pod) => {
     const { namespace, name, uid, creationTimestamp, labels } = pod.metadata;
     if (labels?.['app.kubernetes.io/name'] === 'ichor') ichorPods.add(`${namespace}/${name}`);
-    if (excluded?.includes(pod.spec.nodeName ?? '')) return false;
+    if (excluded?.includes(pod.spec.nodeName ?? '') || hasRestarted(pod)) return false;
     const own = (parseTime(creationTimestamp) ?? 0) <= createdUntil ? tokenLifetimes(pod) : [];
     lifetimes.set(`${namespace}/${name}`, own);
     if (withFiles) files.set(`${namespace}/${name}`, tokenFilesOf(pod));
@@ -146,6 +156,12 @@ async function listHolders(
     };
     return { namespace, workload: holder, group: each };
   });
+}
+
+/** Whether the containers of a pod that must keep its database have all started since its token was renewed. */
+function hasNewToken(pod: PodObject, changedAt: number = Infinity, renewedAt: number = Infinity): boolean {
+  if (wasRestartedInPlace(pod, 'key', changedAt)) return true;
+  return renewedAt < Infinity && hasDatabaseInEmptyDir(pod) && hasStartedSince(pod, renewedAt + CLOCKS_APART_MS);
 }
 
 function isRunningSince({ status }: PodObject, time: number): boolean {

@@ -1,7 +1,8 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
-import type { KeyMachine, KeyObservation, OldTokens } from '../../rotation/keys/observation.ts';
+import type { KeyExport, KeyMachine, KeyObservation, OldTokens } from '../../rotation/keys/observation.ts';
 import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { withValidExclusions } from '../../rotation/membership/participation.ts';
@@ -10,6 +11,7 @@ import { readCurrentEncryption } from '../../store/current-encryption.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
+import { sourceOf } from '../source/bundle.ts';
 import { readingOf } from '../unknown.ts';
 import { surveyOf } from '../workloads/survey.ts';
 import { nodesWithoutPlugin } from './kms-socket.ts';
@@ -78,6 +80,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
     ...base.observation,
     ...{ machines: all, record, supplied, tokens, earlier, withoutKmsPlugin },
     policies: stage === 'Pending' ? await store.policies?.() : undefined,
+    keyExport: await observeKeyExport(input, recorded),
     bundleSigner: bundle.serviceAccount.fingerprint,
     hasAescbc: recorded === undefined ? hasOnlyAescbc(bundle) : recorded.provider === 'aescbc',
     now: memory.time.now(operation),
@@ -90,6 +93,22 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
       return machine && withKeys(machine);
     },
   };
+}
+
+/** Reads the exports of the new encryption key, unless it is in use already, or its owner has supplied it. */
+async function observeKeyExport(
+  { ports: { store }, operation }: ObserveInput,
+  recorded: EncryptionKey | undefined,
+): Promise<KeyExport | undefined> {
+  const { spec, status } = operation;
+  if (!store.isInside?.() || isAtLeast(status.stage, 'Issuing') || spec.keyRotation?.keyFrom) return undefined;
+  if (spec.rotation?.to !== undefined) {
+    if (recorded === undefined) return undefined;
+    // An interim rotation generates its key although it names a bundle.
+    const source = await readingOf(() => sourceOf(store, operation));
+    if (source.known && source.value.secretboxEncryptionSecret?.equals(recorded.secret)) return undefined;
+  }
+  return store.readKeyExport?.();
 }
 
 function cacheOf(memory: Memory, node: string): NodeCache {

@@ -9,7 +9,7 @@ import {
   type TokenUse,
   type Watch,
 } from '../../rotation/workloads/program.ts';
-import { type TokenHabit, tokenHabitOf } from '../../rotation/workloads/token-habit.ts';
+import { type TokenHabit, type TokenPod, tokenHabitOf } from '../../rotation/workloads/token-habit.ts';
 import type { Request } from '../clients/ledger.ts';
 
 /** The most that the index holds, counted in times of calls. Beyond it, the logs count as incomplete. */
@@ -75,9 +75,7 @@ export class Callers {
     this.#size -= sizeOf(entry);
     raise(entry.calledAt, node, time);
     raise(isWatch ? entry.watchedAt : entry.polledAt, node, time);
-    const { first = time, last = time, watches: hasWatched = false } = tokens.get(credentialId) ?? {};
-    const use = { first: Math.min(first, time), last: Math.max(last, time), watches: hasWatched || isWatch };
-    if (credentialId !== '') tokens.set(credentialId, use);
+    if (credentialId !== '') tokens.set(credentialId, withRequest(tokens.get(credentialId), request));
     if (!isWatch) this.#addPoll(entry, request);
     else if (this.#isInPeriod(time))
       watches.set(time, { start: time, end: Math.min(endedAt, watches.get(time)?.end ?? Infinity), node });
@@ -124,13 +122,17 @@ export class Callers {
     return { startedAt, runningSince, tokenContainers, programs, accountCalled };
   }
 
-  /** What the pods of a workload do with their renewed tokens. */
-  tokenHabitOf({ namespace, traits }: PodGroup): TokenHabit | undefined {
-    const pods = traits.map((pod) => ({
+  /** The pods of a workload, each with the time of its token's renewal. */
+  tokenPodsOf({ namespace, traits }: PodGroup): TokenPod[] {
+    return traits.map((pod) => ({
       ...this.programsOf(namespace, pod),
       renewedAt: this.renewedAt.get(pod.uid) ?? Infinity,
     }));
-    return tokenHabitOf(pods, this.endsAt);
+  }
+
+  /** What the pods of a workload do with their renewed tokens. */
+  tokenHabitOf(pods: PodGroup): TokenHabit | undefined {
+    return tokenHabitOf(this.tokenPodsOf(pods), this.endsAt);
   }
 
   /** Whether a pod of this workload has called. An earlier pod, which a drain may have replaced, is known by its name. */
@@ -144,6 +146,20 @@ export class Callers {
       [...(this.#programs.get(accountUser(namespace, account))?.keys() ?? [])].some(isOwn),
     );
   }
+}
+
+function withRequest(
+  use: TokenUse | undefined,
+  { time, isWatch = false, tokenIssuedBy = Infinity }: Request,
+): TokenUse {
+  const { first = time, last = time, watches = false, issuedBy = Infinity } = use ?? {};
+  const bound = Math.min(issuedBy, tokenIssuedBy);
+  return {
+    first: Math.min(first, time),
+    last: Math.max(last, time),
+    watches: watches || isWatch,
+    ...(bound < Infinity && { issuedBy: bound }),
+  };
 }
 
 /** The size of a program without the times of its polls. */

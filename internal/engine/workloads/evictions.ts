@@ -8,6 +8,7 @@ import {
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
+import { isOwnPod } from './own-pod.ts';
 import type { RestartRequest } from './requests.ts';
 import { failedPods, mayHaveStalled, shortageOf, stuckPods, troubleText, whyNoPods, whyStalled } from './stalls.ts';
 import { beforeLeader, ONLY_LEADER, standbysOf } from './standbys.ts';
@@ -16,8 +17,14 @@ import type { EvictionProgress, Subject } from './subject.ts';
 // A workload whose rollout could not finish is restarted by evicting its pods one at a time. No rollout is requested for
 // it, because an evicted pod's own ReplicaSet would then compete with the new one for the place that became free.
 
-/** Whether the workload is never given a rollout. */
-export function isAlwaysEvicted({ spec }: WorkloadObject): boolean {
+/** Why the workload is never given a rollout, in one clause. */
+export async function whyNeverRolled({ client, name, object, ownPod }: Subject): Promise<string | undefined> {
+  if (isAlwaysEvicted(object)) return ALL_AT_ONCE;
+  const pods = ownPod ? await listWorkloadPods(client, name, object) : [];
+  return pods.some((pod) => isOwnPod(ownPod, pod)) ? 'Ichor runs in one of its pods' : undefined;
+}
+
+function isAlwaysEvicted({ spec }: WorkloadObject): boolean {
   return productTraits({ labels: spec.template.metadata?.labels ?? {} }).rollsAllAtOnce === true;
 }
 
@@ -28,18 +35,14 @@ const CREATION_MS = 120_000;
 /** How the restart of a workload can begin: with a rollout, with an eviction, later, or not at all. */
 export async function firstRestartStep(subject: Subject): Promise<EvictionProgress> {
   const { client, placement, name, object, now } = subject;
-  // Its controller would stop the other members beside one that is only between two crashes.
-  if (name.kind === 'StatefulSet' && wantedPods(name.kind, object) > 1) {
-    const [unstable] = await podsOfWorkload(client, name, object, (pod) =>
-      isUnstable(pod, now) ? pod.metadata.name : undefined,
-    );
-    if (unstable !== undefined) return { restart: { message: `its pod ${unstable} has only just restarted` } };
-  }
+  const unstable = await whyUnstable(subject);
+  if (unstable !== undefined) return unstable;
   const rollout = rolloutState(name.kind, object);
   const contended = await placement.contendedBy(name, object);
-  if (rollout.done && contended === undefined && !isAlwaysEvicted(object)) return {};
+  const unsuited = await whyNeverRolled(subject);
+  if (rollout.done && contended === undefined && unsuited === undefined) return {};
   const pods = await listWorkloadPods(client, name, object);
-  const [standby] = standbysOf(subject, pods);
+  const [standby] = standbysOf(subject, pods).filter((pod) => !isOwnPod(subject.ownPod, pod));
   if (standby !== undefined) {
     const evict = { name: standby.name, uid: standby.uid, why: ONLY_LEADER, isFirst: true, hasStandbys: true };
     return heldBefore(await whyNoPlace(subject, pods)) ?? { evict };
@@ -50,15 +53,25 @@ export async function firstRestartStep(subject: Subject): Promise<EvictionProgre
   if (pods.some((pod) => !pod.isReady && !stuck.includes(pod))) return waiting;
   if (first === undefined && !rollout.done)
     return heldBefore(whyStalled(object, pods, now) ?? whyMissing(subject, pods), shortageOf(subject, pods)) ?? waiting;
-  const next = nextToEvict(pods);
+  const next = nextToEvict(pods.filter((pod) => !isOwnPod(subject.ownPod, pod)));
   const refused = heldBefore(whyNotEvicted(subject, pods, stuck) ?? (await whyNoPlace(subject, pods)));
   if (refused !== undefined || next === undefined) return refused ?? waiting;
-  const noRollout = contended ? `a new pod needs an old one's ${contended}` : ALL_AT_ONCE;
+  const noRollout = contended ? `a new pod needs an old one's ${contended}` : (unsuited ?? ALL_AT_ONCE);
   const why = first === undefined ? noRollout : troubleText(first);
   return { evict: { name: next.name, uid: next.uid, why, isFirst: true } };
 }
 
-function heldBefore(heldBy: string | undefined, more?: EvictionProgress): EvictionProgress | undefined {
+/** No member of a StatefulSet is stopped beside one that is only between two crashes. */
+export async function whyUnstable({ client, name, object, now }: Subject): Promise<EvictionProgress | undefined> {
+  if (name.kind !== 'StatefulSet' || wantedPods(name.kind, object) <= 1) return undefined;
+  const [pod] = await podsOfWorkload(client, name, object, (each) =>
+    isUnstable(each, now) ? each.metadata.name : undefined,
+  );
+  return pod === undefined ? undefined : { restart: { message: `its pod ${pod} has only just restarted` } };
+}
+
+/** The progress of a workload that was stuck before Ichor's restart, if there is a cause. */
+export function heldBefore(heldBy: string | undefined, more?: EvictionProgress): EvictionProgress | undefined {
   return heldBy === undefined ? undefined : { heldBy, stalled: 'before', ...more };
 }
 
@@ -66,7 +79,7 @@ function heldBefore(heldBy: string | undefined, more?: EvictionProgress): Evicti
  * Returns a message if a workload still lacks pods after its controller has had time to create them. The pods are
  * counted because only a Deployment reports that it cannot create one.
  */
-function whyMissing(
+export function whyMissing(
   { name, object, operationNow, changedAt }: Subject,
   pods: readonly WorkloadPod[],
 ): string | undefined {
@@ -79,7 +92,7 @@ function whyMissing(
 /**
  * Why a workload with stuck pods must not be restarted by evictions, or `undefined` if they would not make it worse.
  */
-function whyNotEvicted(
+export function whyNotEvicted(
   subject: Subject,
   pods: readonly WorkloadPod[],
   stuck: readonly WorkloadPod[],
@@ -119,7 +132,8 @@ export async function whyNoPlace(
  */
 const ORDER = ['unschedulable', undefined, 'failing', 'unready'] as const;
 
-function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
+/** The pod whose turn is next. */
+export function nextToEvict<Pod extends WorkloadPod>(pods: readonly Pod[]): Pod | undefined {
   const byAge = pods.toSorted((a, b) => a.createdAt - b.createdAt);
   return ORDER.flatMap((kind) => byAge.filter(({ trouble }) => trouble?.kind === kind))[0];
 }
@@ -153,7 +167,13 @@ export async function nextRestartStep(
   const noRollout = request.hasStandbys ? ONLY_LEADER : 'a rollout could not finish';
   const why = isAlwaysEvicted(object) ? ALL_AT_ONCE : noRollout;
   if (next !== undefined) return { evict: { name: next.name, uid: next.uid, why } };
-  const young = pods.filter((pod) => !old.includes(pod) && skewMs !== undefined && pod.createdAt < changedAt + skewMs);
+  const young = pods.filter(
+    (pod) =>
+      !old.includes(pod) &&
+      !isOwnPod(subject.ownPod, pod) &&
+      skewMs !== undefined &&
+      pod.createdAt < changedAt + skewMs,
+  );
   if (request.isMarked || young.length === 0) return 'replaced';
   const replacements = young.map((pod) => ({ name: pod.name, uid: pod.uid }));
   return { replacements, restart: { message: 'its new pods are not marked yet', since } };

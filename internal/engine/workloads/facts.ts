@@ -1,9 +1,10 @@
-import { SKIP_RESTART_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { restartPolicyOf, SKIP_RESTART_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   controllerOf,
   type HasRole,
   type OwnerReference,
   type PodGroup,
+  parseTime,
   type WorkloadObject,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
@@ -11,12 +12,14 @@ import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { flagsOf } from '../../../pkg/kube/workloads/pod-traits.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
+import { oldTokenUseOf, pluginHabitOf } from '../../rotation/keys/old-token-use.ts';
 import { needsStorageReports } from '../../rotation/reboot/reporters.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
-import { procedureOf } from '../../rotation/workloads/steps.ts';
+import { isCsiPlugin, procedureOf } from '../../rotation/workloads/steps.ts';
 import type { TokenHabit } from '../../rotation/workloads/token-habit.ts';
 import type { WorkloadFacts } from '../../rotation/workloads/verdict.ts';
 import type { Callers } from './callers.ts';
+import { isOwnPod, type OwnPod } from './own-pod.ts';
 import { ownerText } from './owner.ts';
 
 /** What a Deployment, StatefulSet or DaemonSet adds to the traits of its pods. */
@@ -46,6 +49,7 @@ export interface Evidence {
   /** Absent if the roles were not read. */
   readonly hasRole?: HasRole | undefined;
   readonly callers: Callers;
+  readonly ownPod?: OwnPod | undefined;
 }
 
 /** What the facts are for. */
@@ -66,7 +70,7 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
   const declared = evidence.declared.get(owner);
   const manager = pods.owner === 'Other' ? traits[0]?.controller : declared?.manager;
   const signs = signsOf(pods, declared);
-  const { acceptsRollout, isOnDataPath = false } = productTraits(signs);
+  const { acceptsRollout, isOnDataPath = false, hasOnlyScratch } = productTraits(signs);
   const claim = traits
     .flatMap(({ claims }) => claims)
     .find((name) => evidence.deletedClaims.has(`${namespace}/${name}`));
@@ -78,21 +82,29 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
     traits.some(({ flags }) => flags.includes(SKIP_RESTART_ANNOTATION)) ||
     isSkippedBy(question.operation.spec.skipWorkloads, owner);
   const isSilent =
-    isOnDataPath &&
+    (isOnDataPath || isCsiPlugin(procedure)) &&
     traits.every(({ createdAt }) => loggedSince <= Math.max(createdAt + CLOCKS_APART_MS, question.now - SILENCE_MS)) &&
     !evidence.callers.includes(pods);
-  const tokenHabit = Number.isFinite(loggedSince) && habitOf(pods, evidence, question);
   return {
     owner,
     restartable,
     ...roleOf(pods, question),
-    ...(evidence.hasRole && { usesApi: apiUseOf(pods, evidence, question, isSilent) }),
-    ...(tokenHabit && { tokenHabit }),
+    ...(evidence.hasRole && { usesApi: apiUseOf(pods, evidence, question, isSilent && isOnDataPath) }),
+    ...tokenFactsOf(pods, evidence, question, { procedure, isLogged: Number.isFinite(loggedSince) }),
     ...(isSkipped && { isSkipped }),
     ...(manager && !acceptsRollout && { managedBy: `${manager.kind}/${manager.name}` }),
     ...(obstacle && { obstacle }),
+    ...(!hasOnlyScratch && emptyDirOf(pods)),
     ...(procedure && { procedure }),
+    ...(isSilent && isCsiPlugin(procedure) && { isSilent }),
+    ...(traits.every((each) => isOwnPod(evidence.ownPod, each)) && { isOwnPod: true }),
   };
+}
+
+/** The usual rollout would erase a database, so its owner gets another step. */
+function emptyDirOf({ traits, restartable }: PodGroup): Pick<WorkloadFacts, 'emptyDir' | 'procedure'> {
+  const emptyDir = (['database', 'data'] as const).find((kind) => traits.some((each) => each.emptyDir === kind));
+  return { ...(emptyDir && { emptyDir }), ...(emptyDir === 'database' && restartable && { procedure: 'in-place' }) };
 }
 
 function roleOf({ system, traits }: PodGroup, { operation, change }: Question): Pick<WorkloadFacts, 'system'> {
@@ -114,6 +126,27 @@ function apiUseOf(
   // A token for another audience, such as a service mesh, outlives a change of the CA.
   if (pods.traits.some((each) => (change === 'ca' ? each.asksForCa : each.asksForCredentials))) return 'mount';
   return callers.includes(pods) && 'request';
+}
+
+/** What the pods do with their tokens, if the service-account key changes. */
+function tokenFactsOf(
+  pods: PodGroup,
+  evidence: Evidence,
+  question: Question,
+  { procedure, isLogged }: { readonly procedure: string | undefined; readonly isLogged: boolean },
+): Pick<WorkloadFacts, 'tokenHabit' | 'oldTokenUse'> {
+  const { operation, change = 'ca' } = question;
+  if (change === 'ca') return {};
+  const { callers } = evidence;
+  const signingSince = parseTime(operation.status.keyRotation?.signingSince);
+  const tokenPods = callers.tokenPodsOf(pods);
+  const oldTokenUse = oldTokenUseOf(tokenPods, signingSince);
+  // Only `Needed` renews the token files.
+  const isPlugin = change === 'key' && isCsiPlugin(procedure) && restartPolicyOf(operation.spec) === 'Needed';
+  const tokenHabit = isPlugin
+    ? pluginHabitOf(tokenPods, signingSince, callers.endsAt)
+    : isLogged && habitOf(pods, evidence, question);
+  return { ...(tokenHabit && { tokenHabit }), ...(oldTokenUse && { oldTokenUse }) };
 }
 
 /** Rereading helps only if the old key stays until then, and the workload has no token that the logs cannot show. */

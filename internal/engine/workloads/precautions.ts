@@ -63,7 +63,7 @@ export async function checkStep(
     return {
       heldBy,
       obstacle: heldBy,
-      procedure: strict === 'operated' || controllerOf(object) ? 'operator' : 'budget',
+      procedure: evict?.inPlace ? 'in-place' : strict === 'operated' || controllerOf(object) ? 'operator' : 'budget',
     };
   return (
     (await tryStep(subject, evict)) ?? { ...(await outageOf(subject, evict)), ...(isQuotaFull && { isQuotaFull }) }
@@ -102,6 +102,6 @@ async function outageOf(subject: Subject, evict: Eviction | undefined): Promise<
   const isLast = ready.length > 0 && ready.every(({ uid }) => evict === undefined || uid === evict.uid);
   // A node's networking restarts in the same way on one node as on many.
   if (!isLast || (isLoneDaemon && ready[0]?.system !== undefined)) return {};
-  const heldBy = await whyNoPlace(subject, ready);
+  const heldBy = evict?.inPlace ? undefined : await whyNoPlace(subject, ready);
   return heldBy === undefined ? { goesDown: true } : { heldBy, stalled: 'before' };
 }

@@ -9,7 +9,7 @@ import {
   type WorkloadPod,
   wantedPods,
 } from '../../../pkg/kube/index.ts';
-import { firstRestartStep, isAlwaysEvicted, nextRestartStep } from './evictions.ts';
+import { firstRestartStep, nextRestartStep, whyNeverRolled } from './evictions.ts';
 import type { RestartRequest } from './requests.ts';
 import { mayHaveStalled, shortageOf, whyStalled } from './stalls.ts';
 import type { EvictionProgress, Subject } from './subject.ts';
@@ -41,7 +41,7 @@ export async function progressOf(
   if (request?.ready !== undefined) return nextRestartStep(subject, request, skewMs);
   const annotated = restartAskedAt(object);
   const since = isRestartAfter(annotated, changedAt) ? annotated : undefined;
-  if (since === undefined && isAlwaysEvicted(object)) return firstRestartStep(subject);
+  if (since === undefined && (await whyNeverRolled(subject))) return firstRestartStep(subject);
   const isUndone = request !== undefined && since === undefined;
   const byPods = await progressByPods(client, name, object, { request, isUndone, excluded });
   if (byPods === undefined && since === undefined) return firstRestartStep(subject);

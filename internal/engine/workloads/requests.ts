@@ -1,3 +1,4 @@
+import type { StopMark } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 
 /** A restart that this process requested. */
@@ -11,6 +12,10 @@ export interface RestartRequest {
   readonly system: StaleWorkload['system'];
   /** For a restart by evictions: how many pods were ready before it, and must be ready again after each eviction. */
   readonly ready?: number;
+  /** For a restart in place: its change. Unlike a new pod, it does not serve the other one. */
+  readonly inPlaceFor?: StopMark['change'];
+  /** The failed attempts to stop the containers of one pod. */
+  readonly failure?: { readonly uid: string; readonly count: number; readonly at: number; readonly text: string };
   /** Whether only its leader was ready. */
   hasStandbys?: boolean;
   evictedAt?: number;

@@ -11,8 +11,10 @@ import {
 } from '../../../pkg/kube/index.ts';
 import type { PodToEvict, RestartEffect } from '../../rotation/workloads/model.ts';
 import type { Actor } from '../act/actor.ts';
+import { restartInPlace } from '../act/containers.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import { viaPlanes } from '../act/kubernetes.ts';
+import { isOwnPod, type OwnPod } from './own-pod.ts';
 import { parseOwner } from './owner.ts';
 import { budgetsOfRollout, heldByBudget } from './precautions.ts';
 import type { RestartRequest } from './requests.ts';
@@ -33,10 +35,13 @@ export async function restartOwner(actor: Actor, { owner, evict, replacements, f
     // Ignore failures: a pod that does not get the restart annotation is at worst restarted once more.
     for (const pod of replacements)
       await viaPlanes(actor, (client) => markRestarted(client, namespace, pod, at)).catch(() => undefined);
+  } else if (evict?.inPlace !== undefined) {
+    await restartInPlace(actor, owner, evict, evict.inPlace);
   } else if (evict === undefined) {
     restarts.set(owner, await viaPlanes(actor, (client) => requestRestart(client, owner, at)));
   } else {
-    if (evict.isFirst) restarts.set(owner, await viaPlanes(actor, (client) => beginEvictions(client, owner, at)));
+    if (evict.isFirst)
+      restarts.set(owner, await viaPlanes(actor, (client) => beginEvictions(client, owner, at, actor.session.ownPod)));
     if (evict.hasStandbys) note({ hasStandbys: true });
     await viaPlanes(actor, (client) => evictOne(client, owner, evict));
     note({ evictedAt: at, replacedAt: undefined });
@@ -47,11 +52,17 @@ export async function restartOwner(actor: Actor, { owner, evict, replacements, f
     note({ system: 'storage' });
 }
 
-async function beginEvictions(client: KubeClient, owner: string, at: number): Promise<RestartRequest> {
+async function beginEvictions(
+  client: KubeClient,
+  owner: string,
+  at: number,
+  own: OwnPod | undefined,
+): Promise<RestartRequest> {
   const name = parseOwner(owner);
   const pods = await listWorkloadPods(client, name, await readWorkload(client, name));
   const ready = pods.filter(({ isReady }) => isReady).length;
-  return { at, generation: 0, pods: new Set(pods.map(({ uid }) => uid)), system: pods[0]?.system, ready };
+  const others = pods.filter((pod) => !isOwnPod(own, pod));
+  return { at, generation: 0, pods: new Set(others.map(({ uid }) => uid)), system: pods[0]?.system, ready };
 }
 
 /** Requests a rollout. Errors: `EffectRefusedError` if the workload cannot be restarted now. */

@@ -7,6 +7,7 @@ import {
   isRestartAfter,
   type KubeClient,
   type Placement,
+  type PodGroup,
   readWorkload,
   restartAskedAt,
   type StalePods,
@@ -17,7 +18,9 @@ import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import { type OperationMoment, wallTime } from '../../rotation/wall-time.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
+import { restartsInPlace } from '../../rotation/workloads/verdict.ts';
 import { declaredBy } from './facts.ts';
+import { type InPlace, inPlaceStep } from './in-place.ts';
 import { type Stopped, turnAfter } from './last-stopped.ts';
 import { ownerText, parseOwner } from './owner.ts';
 import { checkStep, heldByBudget } from './precautions.ts';
@@ -29,6 +32,8 @@ import type { Subject } from './subject.ts';
 export interface Entry {
   readonly namespace: string;
   workload: StaleWorkload;
+  /** Its stale pods. */
+  readonly group?: PodGroup;
   rollout?: Rollout | undefined;
   readAt?: number;
 }
@@ -36,6 +41,10 @@ export interface Entry {
 /** The input for reading workloads' rollouts. Times are on the operation's clock, in ms since the epoch. */
 export interface RolloutQuery extends ProgressQuery, OperationMoment {
   readonly policy: RestartPolicy;
+  /** What the pods lack. The default is the new Kubernetes CA. */
+  readonly change?: InPlace['change'];
+  readonly isRenewed?: InPlace['isRenewed'];
+  readonly ownPod?: Subject['ownPod'];
   /** The time from which new pods in a namespace get the new CA, or a token of the new service-account key. */
   readonly changedAt: (namespace: string) => number;
   readonly requests: RestartRequests;
@@ -135,9 +144,16 @@ function awaitingNewPods(query: RolloutQuery, entries: readonly Entry[]): Entry[
     .filter((each) => isRestartedBy(query.policy, each.workload));
 }
 
-function requestOf({ requests, changedAt }: RolloutQuery, { namespace, workload }: Entry): RestartRequest | undefined {
+function requestOf(query: RolloutQuery, { namespace, workload }: Entry): RestartRequest | undefined {
+  const { requests, changedAt, change = 'ca' } = query;
   const request = requests.get(workload.owner);
-  return isRestartAfter(request?.at, changedAt(namespace)) ? request : undefined;
+  const { at, inPlaceFor = change } = request ?? {};
+  return isRestartAfter(at, changedAt(namespace)) && inPlaceFor === change ? request : undefined;
+}
+
+function inPlaceOf({ change = 'ca', isRenewed, excluded }: RolloutQuery, { group }: Entry): InPlace {
+  const stale = new Set(group?.traits.map(({ uid }) => uid));
+  return { change, isRenewed, excluded, isStale: (uid) => stale.has(uid) };
 }
 
 function inRestartOrder(entries: Entry[]): Entry[] {
@@ -177,7 +193,7 @@ async function readRollout(
   const { obstacle, isSkipped } = declaredBy(object);
   if (isSkipped) return { isSkipped, heldBy: 'it is skipped' };
   if (obstacle !== undefined) return { obstacle, heldBy: obstacle };
-  const { now, leavesUnready, operation } = query;
+  const { now, leavesUnready, operation, ownPod } = query;
   const subject = {
     client,
     placement,
@@ -187,9 +203,14 @@ async function readRollout(
     operationNow: now,
     leavesUnready,
     operation,
+    ownPod,
     changedAt: query.changedAt(name.namespace),
   };
-  const progress = await progressOf(subject, query, request);
+  // A restart that has begun ends in the same way, even if the policy has changed.
+  const isInPlace = isRestarting ? request?.inPlaceFor : operation && restartsInPlace(operation.spec, entry.workload);
+  const progress = isInPlace
+    ? await inPlaceStep(subject, inPlaceOf(query, entry), request)
+    : await progressOf(subject, query, request);
   if (progress === 'replaced' && request === undefined) return progress;
   return withChecks(progress, await coveringBudgets(client, name.namespace, object), subject, request);
 }

@@ -17,12 +17,14 @@ import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
 import { findsNoNode, isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { mountsRootCa } from '../../../pkg/kube/workloads/pods.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
+import { wasRestartedInPlace } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import { hasFailed, type WorkloadState } from '../../rotation/outcomes/outcome.ts';
 import { countBefore, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
 import { type PodSecret, switchOf } from '../../rotation/outcomes/switches.ts';
 import { isUnlistedUnverified } from '../../rotation/outcomes/unverified.ts';
+import { whyLeft } from '../../rotation/workloads/left.ts';
 import { recordsOf } from '../../rotation/workloads/records.ts';
 import { isStorage } from '../../rotation/workloads/steps.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
@@ -166,11 +168,11 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
   // A copy of the store that missed Issuing does not know when pods got the new CA, only that it was after the start.
   const isKnownOld =
     isOlder(group, operation) || rootCaFinalAt(operation) || oldPods.some(({ secret }) => secret !== 'ca');
-  const { verdict, reason } = verdictOf(spec, facts);
+  const leftBecause = whyLeft(spec, facts);
   const left = oldPods.length > 0 && {
     procedure: facts.procedure,
-    ...(verdict === 'yours' && { leftBecause: reason }),
-    ...(verdict === 'yours' && !recorded && isUnlistedUnverified(operation, facts.owner) && { isUnverified: true }),
+    ...(leftBecause && { leftBecause }),
+    ...(leftBecause && !recorded && isUnlistedUnverified(operation, facts.owner) && { isUnverified: true }),
   };
   const counted = pods.some(({ isKeptRunning }) => isKeptRunning) ? countBefore(query, recorded, pods) : undefined;
   const readyBefore = isDisplaced ? counted || 1 : counted;
@@ -210,7 +212,12 @@ function oldSecrets(pod: PodObject, operation: TalosOperation): PodSecret[] {
   const hasOldCa = mountsRootCa(pod) && mayPredate(pod, publishedAt, CLOCKS_APART_MS, newestOldAt);
   // `signingSince` is by the cluster's clock, so it needs no allowance for skew.
   const signingSince = keyRotation?.signingSince;
-  const hasOldToken = signingSince && tokenLifetimes(pod).length > 0 && mayPredate(pod, Date.parse(signingSince), 0);
+  const signedAt = Date.parse(signingSince ?? '');
+  const hasOldToken =
+    signingSince &&
+    tokenLifetimes(pod).length > 0 &&
+    mayPredate(pod, signedAt, 0) &&
+    !wasRestartedInPlace(pod, 'key', Date.parse(operation.metadata.creationTimestamp));
   return [...(hasOldCa ? ['ca' as const] : []), ...(hasOldToken ? ['key' as const] : [])];
 }
 

@@ -1,6 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { KubeClient, Placement, WorkloadName, WorkloadObject } from '../../../pkg/kube/index.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
+import type { OwnPod } from './own-pod.ts';
 
 /** What is known about a workload's restart. Empty if a rollout can start. */
 export type EvictionProgress = Pick<
@@ -37,4 +38,5 @@ export interface Subject {
   readonly leavesUnready?: boolean | undefined;
   /** It says which faults of the storage are tolerated. Without it, the storage is not checked. */
   readonly operation?: TalosOperation | undefined;
+  readonly ownPod?: OwnPod | undefined;
 }

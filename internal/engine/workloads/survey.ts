@@ -24,6 +24,8 @@ const FRESH_MS = 60_000;
 const LOOKBACK_MS = 3_600_000;
 const LOG_DEADLINE_MS = 120_000;
 
+type Surveyed = Pick<Session, 'talos' | 'ownPod'>;
+
 type Plane = MachineRef & { readonly role: 'controlplane' };
 
 /** What a survey needs besides the pods. */
@@ -41,12 +43,19 @@ export class Survey {
   readonly freeRestarts: Map<string, boolean> = new Map();
   /** Set while another reader adds the requests to `callers`. It resolves once that one has read these logs. */
   sharedLogs: ((planes: readonly Plane[]) => Promise<readonly Coverage[] | undefined>) | undefined;
-  readonly #session: Pick<Session, 'talos'> | undefined;
+  readonly ownPod: Surveyed['ownPod'];
+  readonly #session: Surveyed | undefined;
   #logs: Promise<void> | undefined;
   #last: { readonly evidence: Evidence; readonly parts: readonly string[]; usedSince?: number } | undefined;
 
-  constructor(session?: Pick<Session, 'talos'>) {
+  constructor(session?: Surveyed) {
     this.#session = session;
+    this.ownPod = session?.ownPod;
+  }
+
+  /** Makes the next reading fetch its lists again. */
+  expire(): void {
+    this.#last = undefined;
   }
 
   /** Reads what these groups of pods need, and returns the facts about each. */
@@ -101,7 +110,13 @@ export class Survey {
       needsClaims ? listDeletedClaims(client) : [],
       needsRoles ? readRoleHolders(client).catch(unlessTransient) : undefined,
     ]);
-    const evidence = { declared: new Map(declared), deletedClaims: new Set(claims), hasRole, callers: this.callers };
+    const evidence = {
+      declared: new Map(declared),
+      deletedClaims: new Set(claims),
+      hasRole,
+      callers: this.callers,
+      ownPod: this.ownPod,
+    };
     this.#last = { evidence, parts };
     return evidence;
   }
@@ -137,7 +152,7 @@ function unlessTransient(error: unknown): undefined {
 const surveys = new WeakMap<object, Survey>();
 
 /** The survey that every reader of a session shares. */
-export function surveyOf(session: Pick<Session, 'talos'>): Survey {
+export function surveyOf(session: Surveyed): Survey {
   const survey = surveys.get(session) ?? new Survey(session);
   surveys.set(session, survey);
   return survey;

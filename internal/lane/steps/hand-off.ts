@@ -1,4 +1,5 @@
 import type { Step } from '../model.ts';
+import { whileSkippingOwners } from '../owners.ts';
 import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
@@ -9,12 +10,12 @@ export const handOff: Step = {
   id: 'hand-off',
   title: 'Rotate the Talos and the Kubernetes CA through a single endpoint',
   disturbs:
-    'restarts every kube-apiserver and kubelet, one node at a time, restarts the workloads that use the Kubernetes API, and replaces talosconfig and kubeconfig',
+    'restarts every kube-apiserver and kubelet, one node at a time, restarts the workloads that use the Kubernetes API, may cut off those that only you can restart, and replaces talosconfig and kubeconfig',
   async run(context, checks) {
     const checkOldSecrets = await watchOldSecrets(context, CAS);
     const endpoints = await context.changeEndpoints((all) => all.slice(0, 1));
     try {
-      const rotated = await rotate(context, rotateArgs(CAS, 'needed'));
+      const rotated = await whileSkippingOwners(context, checks, () => rotate(context, rotateArgs(CAS, 'needed')));
       checks.that(
         'the hand-off completes without help',
         rotated.code === 0 && rotated.output.includes('Hand-off complete'),

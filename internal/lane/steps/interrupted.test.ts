@@ -39,7 +39,7 @@ function resuming(behaviour: Behaviour = {}): Script {
   const state = { done: 0, runs: 0, isPaused: false, isIssuing: false };
   async function rotate(args: readonly string[], world: LaneWorld, run: ScriptRun): Promise<number> {
     const stall = stallsAfter[state.runs++];
-    run.print('12:00:00 stage Accepting');
+    run.print('12:00:00Z stage Accepting');
     for (const action of actionsOf(world).slice(state.done)) {
       action();
       state.done += 1;

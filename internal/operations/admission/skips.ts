@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { groupPodOwners, isKubeError, type KubeClient, listWorkloads } from '../../../pkg/kube/index.ts';
 import { ownerText } from '../../engine/workloads/owner.ts';
 import { namesWorkload } from '../../rotation/workloads/names.ts';
@@ -33,7 +33,7 @@ export async function unknownSkip(
   return {
     reason: 'InvalidSpec',
     message: `cannot skip ${JSON.stringify(unknown)}: the cluster has no such workload`,
-    first: [byHand('In --skip-workload or spec.skipWorkloads, name it as NAMESPACE/KIND/NAME or NAMESPACE/NAME.')],
+    first: [byHand(`${CLAUSES.workloadName.cli} as NAMESPACE/KIND/NAME or NAMESPACE/NAME.`)],
   };
 }
 

@@ -12,6 +12,7 @@ import {
 import { rolloutBatches, startsNewPodFirst } from '../../../pkg/kube/workloads/placement.ts';
 import { createLimiter } from '../../engine/reach/limit.ts';
 import { firstRestartStep } from '../../engine/workloads/evictions.ts';
+import { inPlaceStep } from '../../engine/workloads/in-place.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { checkStep } from '../../engine/workloads/precautions.ts';
 import type { Subject } from '../../engine/workloads/subject.ts';
@@ -21,7 +22,7 @@ import { type Note, notes } from '../../rotation/notes.ts';
 import { reporterWarning } from '../../rotation/reboot/reporters.ts';
 import { isRestartedBy } from '../../rotation/workloads/model.ts';
 import { type PlannedWorkload, restartNotes } from '../../rotation/workloads/plan.ts';
-import { isUnaffected, verdictOf } from '../../rotation/workloads/verdict.ts';
+import { isUnaffected, restartsInPlace, verdictOf } from '../../rotation/workloads/verdict.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 const CHECKS_AT_ONCE = 8;
@@ -63,7 +64,12 @@ export async function planWorkloads(
         ]),
       );
       const known = stale.map((each) => ({ ...each, ...facts.get(each.owner) }));
-      return inspect(client, restartPolicyOf(spec), known, { now, operation, leavesUnready: !changesRootCa });
+      return inspect(client, restartPolicyOf(spec), known, {
+        now,
+        operation,
+        leavesUnready: !changesRootCa,
+        ownPod: survey.ownPod,
+      });
     });
     const unread =
       survey.unreadLogs.length > 0 &&
@@ -118,7 +124,7 @@ async function inspect(
   client: KubeClient,
   policy: RestartPolicy,
   workloads: readonly PlannedWorkload[],
-  { now, operation, leavesUnready }: Pick<Subject, 'now' | 'operation' | 'leavesUnready'>,
+  { now, operation, leavesUnready, ownPod }: Pick<Subject, 'now' | 'operation' | 'leavesUnready' | 'ownPod'>,
 ): Promise<readonly PlannedWorkload[]> {
   const selected = new Set(workloads.filter((each) => isRestartedBy(policy, each)).map(({ owner }) => owner));
   if (selected.size === 0) return workloads;
@@ -134,24 +140,35 @@ async function inspect(
     operationNow: now,
     operation,
     leavesUnready,
+    ownPod,
     changedAt: Number.POSITIVE_INFINITY,
   };
+  const spec = operation?.spec ?? { restartWorkloads: policy };
+  const kept = new Set(workloads.filter((each) => restartsInPlace(spec, each)).map(({ owner }) => owner));
   const inTurn = createLimiter(CHECKS_AT_ONCE);
   const checks = found.map(({ owner, name, object, budgets }) =>
-    inTurn(async () => [owner, await findingsOf({ ...shared, name, object }, budgets)] as const),
+    inTurn(async () => [owner, await findingsOf({ ...shared, name, object }, budgets, kept.has(owner))] as const),
   );
   const byOwner = new Map(await Promise.all(checks));
   return workloads.map((each) => ({ ...each, ...byOwner.get(each.owner) }));
 }
 
-async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]): Promise<Partial<PlannedWorkload>> {
+async function findingsOf(
+  subject: Subject,
+  budgets: readonly CoveringBudget[],
+  isInPlace: boolean,
+): Promise<Partial<PlannedWorkload>> {
   const obstacle = whyNotRestartable(subject.object);
   if (obstacle !== undefined) return { obstacle };
-  const { heldBy, restart, evict } = await firstRestartStep(subject);
-  if (heldBy !== undefined) return { heldBy };
+  const step = isInPlace
+    ? await inPlaceStep(subject, { change: 'ca', isStale: () => true })
+    : await firstRestartStep(subject);
+  if (step === 'replaced') return {};
+  const { heldBy, restart, evict } = step;
+  if (heldBy !== undefined) return step.obstacle === undefined ? { heldBy } : step;
   if (restart !== undefined) return { heldBy: `its last rollout is unfinished: ${restart.message}` };
   const checked = await checkStep(subject, evict, budgets);
-  if (checked.heldBy !== undefined) return checked;
+  if (checked.heldBy !== undefined || isInPlace) return checked;
   if (!evict?.why) {
     const { name, object, placement } = subject;
     const lacksRoom =

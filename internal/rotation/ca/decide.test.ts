@@ -322,11 +322,11 @@ describe('deleting the operation of a CA rotation', () => {
 });
 
 describe('a paused CA rotation', () => {
-  it('reports that no node is changed, and rechecks in five seconds', () => {
+  it('reports that nothing more changes, and rechecks in five seconds', () => {
     expect(decide(anObservation({ paused: true }))).toEqual({
       kind: 'wait',
       reason: 'PausedByUser',
-      message: 'paused; no node is changed',
+      message: 'paused; nothing more changes until you resume',
       recheckAfterMs: 5000,
     });
   });

@@ -1,7 +1,8 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Settings } from '../context.ts';
 import { type Note, notes } from '../notes.ts';
-import { isUnaffected, verdictOf, type WorkloadFacts } from '../workloads/verdict.ts';
+import { whyLeft } from '../workloads/left.ts';
+import { isUnaffected, type WorkloadFacts } from '../workloads/verdict.ts';
 import type { CaPlan } from './plan.ts';
 import { rereadMs } from './stages/root-ca-bundle.ts';
 
@@ -15,7 +16,7 @@ export function plannedReread(
 ): { readonly addedMs: number; readonly notes: Note[] } {
   const isAwaited =
     plan?.publishesRootCaBundle &&
-    workloads.some((each) => !isUnaffected(each) && verdictOf(operation.spec, each).verdict === 'yours');
+    workloads.some((each) => !isUnaffected(each) && whyLeft(operation.spec, each) !== undefined);
   const waitMs = isAwaited ? rereadMs(operation, settings) : 0;
   const addedMs = Math.max(
     0,

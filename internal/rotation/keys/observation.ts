@@ -115,8 +115,20 @@ export interface OldTokens {
   readonly holders: readonly TokenHolder[];
   /** Read only under the policy `Needed`. */
   readonly nodes?: readonly TokenNode[];
+  /** The period in which the audit logs of all control planes have every request of a service account. */
+  readonly log?: { readonly since: number; readonly until: number };
   /** Token Secrets, as `namespace/name`. */
   readonly secrets: readonly string[];
+}
+
+/** Where the record of a key rotation has been exported to, from a store inside the cluster that it describes. */
+export interface KeyExport {
+  /** A user has exported it. */
+  readonly isExported: boolean;
+  /** A policy has written it to the object that snapshots hold. */
+  readonly isInSnapshots: boolean;
+  /** The policy that exports this cluster. */
+  readonly policy: string | undefined;
 }
 
 /** An observation of the control planes during a key rotation. Workers hold neither key. */
@@ -134,6 +146,8 @@ export interface KeyObservation extends Observation {
   readonly tokens: Reading<OldTokens> | undefined;
   /** The policies that select the cluster. Read until the rotation starts. */
   readonly policies?: readonly GoverningPolicy[] | undefined;
+  /** Read until Issuing, if Ichor generates the encryption key and stores it in the cluster itself. */
+  readonly keyExport?: KeyExport | undefined;
   /** Control planes that are known not to run the requested KMS plugin. Read before a node gets it. */
   readonly withoutKmsPlugin?: readonly string[] | undefined;
 }

@@ -1,9 +1,10 @@
-import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
-import { type Settings, settledSince, timestamp } from '../context.ts';
-import { act, blockedBy, countDown, type Decision } from '../decision.ts';
+import { CLAUSES, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
+import { type Settings, settledSince } from '../context.ts';
+import { blockedBy, type Decision } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { forHeldWorkloads } from '../remedies/workloads.ts';
+import { whyLeft } from '../workloads/left.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
 import { isSkippedBy } from '../workloads/names.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
@@ -13,13 +14,14 @@ import {
   blockOnBroken,
   brokenWorkloads,
   hasBrokenPods,
-  nameNotRestarted,
-  nameSkipped,
   replaceFailedPods,
 } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
+import { noStaleUse, STALE_WATCH_MS } from './stale-tokens.ts';
 import { awaitRereads, cachedForMs, isUndecided, recordRenewal, renewTokens } from './token-renewal.ts';
+import { ownersOf, unreadyText, waitMore } from './token-text.ts';
+import { nameNotRestarted, nameSkipped } from './workload-evidence.ts';
 
 /** The lifetime of an automatically mounted token. The API server extends it to a year, and counts later uses as stale. */
 const EXTENDED_TOKEN_SECONDS = 3_607;
@@ -34,9 +36,6 @@ const LONGEST_RENEWAL_SECONDS = 86_400;
  */
 const RELOAD_SECONDS = 180;
 
-/** How long no stale token may be used before the old key is dropped. */
-const STALE_WATCH_MS = 300_000;
-
 /** Calico requests a token for each node's CNI plugin that lasts this long, and renews it only after 6 to 12 hours. */
 const CNI_TOKEN_MS = 86_400_000;
 
@@ -50,7 +49,8 @@ function renewalMs(holders: readonly TokenHolder[], { tokenWaitLimitMs = Number.
   return Math.min(Math.max(0, ...seconds) * 1_000, tokenWaitLimitMs);
 }
 
-function watchesStaleUse(holders: readonly TokenHolder[], settings: Settings): boolean {
+/** Whether the API servers can tell that one of these workloads keeps a token, and Ichor waits to see that. */
+export function watchesStaleUse(holders: readonly TokenHolder[], settings: Settings): boolean {
   return (
     settings.tokenWaitLimitMs === undefined &&
     holders.some(({ lifetimes }) => lifetimes.includes(EXTENDED_TOKEN_SECONDS))
@@ -115,16 +115,18 @@ function beforeUndecided(context: KeyContext, all: readonly TokenHolder[]): read
 function mountedTokensGone(context: KeyContext, all: readonly TokenHolder[]): Decision | undefined {
   const { observation, shared, status } = context;
   const { spec } = observation.operation;
-  const users = all.filter((each) => verdictOf(spec, each).verdict !== 'unaffected');
+  const users = all.filter((each) => !each.isOwnPod && verdictOf(spec, each).verdict !== 'unaffected');
   const cachedMs = users.some(({ isRenewed }) => isRenewed) ? cachedForMs(context) : 0;
   if (cachedMs > 0) return waitMore(cachedMs, 'for running clients to reread their renewed tokens');
   const holders = users.filter(({ isRenewed, owner }) => !(isRenewed && isSkippedBy(spec.skipWorkloads, owner)));
   const left = renewalMs(holders, shared.settings) - settledSince(shared, status.convergedAt);
   const awaited = holders.some(({ isRenewed }) => isRenewed)
-    ? 'for these workloads to reread their tokens, unless you restart them or name them with --skip-workload:'
+    ? `for these workloads to reread their tokens, unless you restart them or ${CLAUSES.skipHolders.cli}:`
     : 'for the kubelets to renew the tokens of';
   if (left > 0) return waitMore(left, `${awaited} ${ownersOf(holders)}`);
-  return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
+  const watched = holders.filter(({ owner }) => !isSkippedBy(spec.skipWorkloads, owner));
+  if (!watchesStaleUse(watched, shared.settings)) return undefined;
+  return noStaleUse(context, { holders: all, awaited: watched, sinceMs: -left });
 }
 
 /**
@@ -140,14 +142,13 @@ function notRestarted(
   return holders
     .filter((each) => spec.oldTokens === 'Invalidate' || isCoveredBy(policy, each))
     .flatMap((each) => {
-      const { verdict, reason } = verdictOf(observation.operation.spec, each);
-      if (verdict === 'unaffected') return [];
-      const isSpecial =
-        verdict === 'yours' && (each.isSkipped || each.procedure !== undefined || restartsApplications(policy));
+      if (verdictOf(observation.operation.spec, each).verdict === 'unaffected') return [];
+      const isSpecial = each.isSkipped || each.procedure !== undefined || restartsApplications(policy);
       const stuck = held.find(({ owner }) => owner === each.owner);
       // The same restart by hand would fail too, or override a budget.
       if (stuck !== undefined) return { procedure: 'fix-first' as const, ...stuck };
-      return isSpecial ? { ...each, heldBy: reason } : each;
+      const heldBy = whyLeft(observation.operation.spec, each);
+      return isSpecial && heldBy ? { ...each, heldBy } : each;
     })
     .filter(({ pods }) => pods > 0);
 }
@@ -180,41 +181,4 @@ function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWo
   if (network.length === 0 || settledSince(shared, status.convergedAt) >= waitMs) return undefined;
   const message = `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; until it restarts, the old key stays for 24 hours`;
   return blockedBy({ reason: 'OldTokensInUse', message, remedies: forHeldWorkloads(shared, network) });
-}
-
-/**
- * Waits until the API servers' count of stale token uses stays the same for five minutes, and blocks if it rises. Only
- * that count reveals a client that never rereads its token file.
- */
-function noStaleUse({ shared, status, nodes }: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
-  const watching = 'to see whether a client still uses a cached token';
-  const staleUses = nodes.reduce(
-    (sum, { keys: { value } }) => sum + (value.server.known ? value.server.value.staleTokens : 0),
-    0,
-  );
-  const sample = status.staleTokens;
-  const left = STALE_WATCH_MS - settledSince(shared, sample?.since);
-  if (sample?.count === staleUses) return left > 0 ? waitMore(left, watching) : undefined;
-  if (sample !== undefined && staleUses > sample.count && left > 0) {
-    const message = `a client does not reload its token. The audit annotation authentication.k8s.io/stale-token names it; candidates are ${ownersOf(holders)}`;
-    return blockedBy({ reason: 'OldTokensInUse', message });
-  }
-  const after = { staleTokens: { count: staleUses, since: timestamp(shared) } };
-  return act({ kind: 'update-status' }, 'AwaitingTokens', `waiting ${watching}`, { after });
-}
-
-function waitMore(leftMs: number, why: string): Decision {
-  const message = `waiting ${Math.ceil(leftMs / 1_000)} s ${why}`;
-  return countDown({ reason: 'AwaitingTokens', message }, leftMs);
-}
-
-function unreadyText({ unready }: TokenHolder): string {
-  return `${unready?.pods} of its pods were not ready before the rotation`;
-}
-
-function ownersOf(holders: readonly TokenHolder[]): string {
-  return heldText(
-    holders.map((holder) => (holder.unready ? { ...holder, heldBy: unreadyText(holder) } : holder)),
-    5,
-  );
 }

@@ -7,7 +7,6 @@ import { pass } from '../pass.ts';
 import { adoption, quiescence } from '../quiescence.ts';
 import { awaitRestarts } from '../restart.ts';
 import { alone, type RecordState, type Track } from '../track.ts';
-import { skippedAsBroken } from './broken-workloads.ts';
 import { type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
 import { kmsPluginRuns, kmsUnchanged } from './kms.ts';
@@ -20,6 +19,7 @@ import { affectedIssuer, enterStage, followNodes, STEP_STAGES, settleStep, stepO
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
 import { ENCRYPTION } from './targets.ts';
 import { versionsKept } from './versions.ts';
+import { skippedAsBroken } from './workload-evidence.ts';
 
 /** The rotation logic for the etcd encryption key and the service-account key. Its steps are in `steps.ts`. */
 export const keyTrack: Track = {

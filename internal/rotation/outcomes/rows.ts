@@ -7,9 +7,7 @@ import {
   type WorkloadRecord,
   type WorkloadRow,
 } from '../../../api/v1alpha1/index.ts';
-import { KEPT_BY_FLUX } from '../../../pkg/kube/products/product.ts';
-import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
-import { type Step, stepOf } from '../workloads/steps.ts';
+import { type Step, skipCommand, stepOf } from '../workloads/steps.ts';
 import { hasFailed } from './outcome.ts';
 
 /** The part of an operation that holds its outcomes. */
@@ -72,10 +70,8 @@ function rowOf(record: WorkloadRecord & { readonly operation: string }): Workloa
 function dismissalOf({ owner, wasSkipped }: WorkloadRecord): string | undefined {
   if (wasSkipped) return undefined;
   const lead = 'To dismiss the alarm, and skip its restart in later rotations too,';
-  const { namespace, kind, name } = restartableOwner(owner) ?? {};
-  return kind && /^[\w./-]+$/.test(owner)
-    ? `${lead} run kubectl -n ${namespace} annotate ${kind.toLowerCase()}/${name} ${SKIP_RESTART_ANNOTATION}=true --overwrite ${KEPT_BY_FLUX}`
-    : `${lead} annotate its pods with ${SKIP_RESTART_ANNOTATION}=true`;
+  const command = skipCommand(owner);
+  return command ? `${lead} run ${command}` : `${lead} annotate its pods with ${SKIP_RESTART_ANNOTATION}=true`;
 }
 
 function stepFor(record: WorkloadRecord): Step {

@@ -5,22 +5,23 @@ import {
   type WorkloadOutcomes,
 } from '../../../api/v1alpha1/index.ts';
 import type { StatusPatch } from '../decision.ts';
+import { wasLeft } from '../workloads/left.ts';
 import { isSkippedBy, workloadNames } from '../workloads/names.ts';
 import { recordsOf } from '../workloads/records.ts';
 import { restartsApplications } from '../workloads/verdict.ts';
 
 /**
  * Marks, as a rotation completes, the workloads that it has left to their owner. An owner who named a workload in
- * `skipWorkloads`, or chose a policy that restarts no application, expects no proof that it works.
+ * `skipWorkloads`, annotated it while the switch waited, or chose a policy that restarts no application, expects no
+ * proof that it works.
  */
 export function leftUnverified(operation: TalosOperation): StatusPatch | undefined {
   const { spec, status } = operation;
   if (!restartsApplications(restartPolicyOf(spec))) return undefined;
-  const stale = new Set(status.caRotation.staleWorkloads?.owners);
-  const workloads = recordsOf(operation).map((record) => {
-    const isLeft = record.action === 'Left' || record.leftBecause !== undefined || stale.has(record.owner);
-    return isLeft && !isSkippedBy(spec.skipWorkloads, record.owner) ? { ...record, isUnverified: true } : record;
-  });
+  const excused = [...(spec.skipWorkloads ?? []), ...(status.caRotation.staleWorkloads?.released ?? [])];
+  const workloads = recordsOf(operation).map((record) =>
+    wasLeft(operation, record) && !isSkippedBy(excused, record.owner) ? { ...record, isUnverified: true } : record,
+  );
   return workloads.some(({ isUnverified }) => isUnverified) ? { workloads } : undefined;
 }
 

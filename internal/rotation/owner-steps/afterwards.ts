@@ -1,4 +1,4 @@
-import { type TalosOperation, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, type TalosOperation, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../ca/targets/index.ts';
 import { generatorSteps } from '../keys/generator-advice.ts';
 import { type GoverningPolicy, pairPolicy, revisionAfterLeak } from '../keys/pair.ts';
@@ -8,7 +8,7 @@ import { leakedTargets } from '../leaks.ts';
 import { matchesNeither } from '../source/plan.ts';
 import { hasHandoff } from './before-switch.ts';
 import { copyStep } from './copies.ts';
-import { type OwnerStep, workloadSteps } from './step.ts';
+import { type OwnerStep, releasedSteps, workloadSteps } from './step.ts';
 
 /** Where a completed rotation to a source bundle has left the cluster. */
 export interface SourceOutcome {
@@ -27,14 +27,23 @@ export interface ClosingFacts {
   readonly source?: SourceOutcome | undefined;
   /** The name of the copy that keeps the new keys until they are exported. */
   readonly unexported?: string | undefined;
+  /** Whether Ichor takes no etcd backup, because the cluster secret could be guessed. */
+  readonly isIdentityWeak?: boolean | undefined;
   readonly policies?: readonly GoverningPolicy[] | undefined;
   readonly externalIssuer?: string | undefined;
   readonly leftToUser?: readonly string[] | undefined;
 }
 
+/** What the steps after any change of the bundle depend on. */
+export type BundleFacts = Pick<ClosingFacts, 'source' | 'unexported' | 'isIdentityWeak'>;
+
+/** How to back up a cluster whose secret could be guessed. */
+export const OWN_SNAPSHOT = 'Back up etcd with talosctl etcd snapshot, and encrypt its file yourself.';
+
 /** What is left to do after any change of the bundle. */
-export function afterBundleChange({ source, unexported }: Pick<ClosingFacts, 'source' | 'unexported'>): OwnerStep[] {
-  return [...bundleSteps(source, unexported), { text: 'Back up etcd', command: 'etcd backup now' }];
+export function afterBundleChange({ source, unexported, isIdentityWeak }: BundleFacts): OwnerStep[] {
+  const backup = isIdentityWeak ? { text: OWN_SNAPSHOT } : { text: 'Back up etcd', command: 'etcd backup now' };
+  return [...bundleSteps(source, unexported), backup];
 }
 
 /** What the owner must do after a completed rotation, worst first. */
@@ -56,6 +65,7 @@ export function stepsAfterwards(operation: TalosOperation, facts: ClosingFacts):
   return [
     ...accessSteps(operation, facts),
     ...workloadSteps(operation),
+    ...releasedSteps(operation),
     ...(leftToPair ? [{ text: leftToPair.join(' ') }] : []),
     ...leftToUser.map((text) => ({ text, topic: 'leak' as const })),
     ...(externalIssuer === undefined ? [] : [republishStep(operation, externalIssuer)]),
@@ -73,8 +83,7 @@ function accessSteps(operation: TalosOperation, { merges, isController }: Closin
   if (!hasHandoff(operation)) return [];
   if (merges)
     return [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge', restoresAccess: true }];
-  const text =
-    'talosctl and kubectl fail with credentials from a replaced CA. Get the new ones (--merge also puts them in your own configs, and selects their contexts)';
+  const text = `talosctl and kubectl fail with credentials from a replaced CA. Get the new ones ${CLAUSES.merge.cli} puts them in your own configs, and selects their contexts)`;
   return isController ? [{ text, command: 'cluster credentials', restoresAccess: true }] : [];
 }
 

@@ -38,7 +38,7 @@ export function isHandOffComplete({ metadata, status }: Pick<TalosOperation, 'me
 export function pausedText(operation: TalosOperation): string {
   return isHandOffComplete(operation)
     ? 'paused; the hand-off is complete, so the old credentials stop working after you resume'
-    : 'paused; no node is changed';
+    : 'paused; nothing more changes until you resume';
 }
 
 /** The node that has gone down while the operation waits at the hand-off, according to its status. */

@@ -5,6 +5,7 @@ import { nodeDown } from '../gates/node-down.ts';
 import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
 import { type Adviser, fix, type OptionChange, resumeWith, rotateWith, run } from './remedy.ts';
+import { forOldTokens } from './tokens.ts';
 import { forUnapproved } from './unapproved.ts';
 
 /** Advises the user to wait. It is for reasons that report progress, or a wait that ends by itself. */
@@ -16,11 +17,6 @@ function fixOr(how: string, otherwise: string, change: OptionChange, command: ty
 }
 
 const NO_PURGE: OptionChange = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory', value: false };
-const INVALIDATE: OptionChange = {
-  flags: ['--old-tokens', 'invalidate'],
-  field: 'spec.keyRotation.oldTokens',
-  value: 'Invalidate',
-};
 
 function forHandOff(context: Context): readonly Remedy[] {
   const down = nodeDown(context);
@@ -109,12 +105,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
       'Otherwise fix the cause that the message gives. An API server that restarts before then may never become ready.',
     ),
   ],
-  OldTokensInUse: fixOr(
-    'Recreate the token Secrets or restart the clients that the message names.',
-    'Remove the old key anyway. Clients with old tokens will lose access.',
-    INVALIDATE,
-    rotateWith,
-  ),
+  OldTokensInUse: (context) => forOldTokens(context),
   ProvingRefusal: fixOr(
     'Check the service that the message names, or open its port to this host.',
     'If the port is unreachable, skip its check and list it in the report.',
@@ -160,3 +151,8 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   WorkloadsListed: progress,
   WritePromote: progress,
 };
+
+/** Whether a reason only reports progress, so that nobody needs its code to look up what to do. */
+export function isProgress(reason: Reason): boolean {
+  return ADVISERS[reason] === progress;
+}

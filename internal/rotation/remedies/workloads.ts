@@ -1,10 +1,10 @@
-import type { Remedies } from '../../../api/v1alpha1/index.ts';
+import { type Remedies, type Remedy, SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { Context } from '../context.ts';
 import { someNames } from '../names.ts';
 import type { Shortage, StaleWorkload } from '../workloads/model.ts';
 import { shownName } from '../workloads/names.ts';
-import { stepClause, stepOf } from '../workloads/steps.ts';
+import { awaitedStepOf, skipCommand, stepClause, stepOf } from '../workloads/steps.ts';
 import { fix, resumeWith } from './remedy.ts';
 
 const MAX_STEPS = 5;
@@ -16,14 +16,39 @@ export function forHeldWorkloads(context: Context, held: readonly StaleWorkload[
   // A workload that only waits for another gets its turn once that one is skipped.
   const names = [...new Set(held.map(({ owner, waitsFor }) => waitsFor ?? owner))];
   const cost = held.some(({ system }) => system === 'network') ? ' Networking may fail until you do.' : '';
+  return [fix([...others, ...steps].join(' ')), withoutWorkloads(context, names, cost)];
+}
+
+/** The ways to release the workloads that hold the switch. The annotation comes first, because drains ignore it. */
+export function forAwaitedWorkloads(context: Context, awaited: readonly StaleWorkload[]): Remedies {
+  const steps = awaited
+    .slice(0, MAX_STEPS)
+    .map((each) => `For ${shownName(each.owner)}, ${stepClause(awaitedStepOf(each))}.`);
+  const more = awaited.length > MAX_STEPS ? ['ichor cluster status has the steps for the others.'] : [];
+  const example = awaited.map(({ owner }) => skipCommand(owner)).find(Boolean);
   return [
-    fix([...others, ...steps].join(' ')),
-    resumeWith(context, `Continue without ${someNames(names.map(shownName))}, which you must restart later.${cost}`, {
+    fix([...steps, ...more].join(' ')),
+    fix(
+      `To continue without a restart, which may cut the workload off from the API, annotate it or its pods with ${SKIP_RESTART_ANNOTATION}=true${example ? `, as in: ${example}` : '.'}`,
+    ),
+    withoutWorkloads(
+      context,
+      awaited.map(({ owner }) => owner),
+      ' A drain may then take it down.',
+    ),
+  ];
+}
+
+function withoutWorkloads(context: Context, names: readonly string[], cost: string): Remedy {
+  return resumeWith(
+    context,
+    `Continue without ${someNames(names.map(shownName))}, which you must restart later.${cost}`,
+    {
       flags: ['--skip-workload', names.join()],
       field: 'spec.skipWorkloads',
       value: [...(context.observation.operation.spec.skipWorkloads ?? []), ...names],
-    }),
-  ];
+    },
+  );
 }
 
 function ownStep(workload: StaleWorkload): string | undefined {

@@ -2,15 +2,37 @@ import {
   type CaRotationStatus,
   isAtLeast,
   type OperationSpec,
+  type RestartChoice,
   restartPolicyOf,
   type TalosOperation,
+  type WorkloadRecord,
 } from '../../../api/v1alpha1/index.ts';
 import { isBlocked } from '../queue.ts';
 import type { StaleWorkload } from './model.ts';
-import { isUnaffected, verdictOf } from './verdict.ts';
+import { isUnaffected, verdictOf, type WorkloadFacts } from './verdict.ts';
 
 /** The workloads that are left for their owners to restart. */
 export type LeftWorkloads = NonNullable<CaRotationStatus['staleWorkloads']>;
+
+/**
+ * Why Ichor leaves a workload's restart to its owner, in one clause. `undefined` if Ichor restarts it, or the policy
+ * spares it. The CA, the key and the outcomes all go by this.
+ */
+export function whyLeft(
+  spec: RestartChoice,
+  workload: WorkloadFacts & Pick<StaleWorkload, 'heldBy'>,
+): string | undefined {
+  const { verdict, reason } = verdictOf(spec, workload);
+  if (verdict === 'unaffected') return undefined;
+  return workload.heldBy ?? (verdict === 'yours' ? reason : undefined);
+}
+
+/** Whether an operation has stored that it left this workload, for the CA or for the key. */
+export function wasLeft({ status }: TalosOperation, { owner, action, leftBecause }: WorkloadRecord): boolean {
+  return (
+    action === 'Left' || leftBecause !== undefined || status.caRotation.staleWorkloads?.owners.includes(owner) === true
+  );
+}
 
 /** Lists up to `limit` of the workloads that still have stale pods, apart from the unaffected ones. */
 export function leftWorkloads(spec: OperationSpec, stale: readonly StaleWorkload[], limit?: number): LeftWorkloads {
@@ -20,7 +42,7 @@ export function leftWorkloads(spec: OperationSpec, stale: readonly StaleWorkload
     const { owner, heldBy, isSkipped } = each;
     // The same restart by hand would fail too, or override a budget.
     const procedure = each.procedure ?? (heldBy && 'fix-first');
-    const reason = heldBy ?? verdictOf(spec, each).reason;
+    const reason = whyLeft(spec, each) ?? verdictOf(spec, each).reason;
     return procedure || isSkipped ? { owner, reason, ...(procedure && { procedure }) } : [];
   });
   return { total: all.length, owners: named.map(({ owner }) => owner), ...(details.length > 0 && { details }) };
@@ -33,8 +55,7 @@ export function leftWorkloads(spec: OperationSpec, stale: readonly StaleWorkload
 export function leftToOwners({ spec, status }: TalosOperation, stale: readonly StaleWorkload[]): LeftWorkloads {
   const isOver =
     isAtLeast(status.stage, 'Dropping') || (isBlocked({ status }) && status.reason === 'RestartingWorkloads');
-  const isIchors = (each: StaleWorkload): boolean => verdictOf(spec, each).verdict === 'restart' && !each.heldBy;
-  return leftWorkloads(spec, isOver ? stale : stale.filter((each) => !isIchors(each)));
+  return leftWorkloads(spec, isOver ? stale : stale.filter((each) => whyLeft(spec, each) !== undefined));
 }
 
 /** Whether the policy waits for this workload's restart, so that its owner needs the step even if it is unaffected. */

@@ -1,7 +1,7 @@
-import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, SKIP_RESTART_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeftWorkloads } from './left.ts';
-import { shownName } from './names.ts';
-import { type Step, stepOf } from './steps.ts';
+import { shownName, workloadNames } from './names.ts';
+import { awaitedStepOf, type Step, stepOf } from './steps.ts';
 
 /** Workloads that may lack the new Kubernetes CA, and what to do about them. */
 export interface StaleWorkloads {
@@ -18,10 +18,11 @@ export function staleWorkloadsOf(
   if (listed === undefined || listed.total === 0) return undefined;
   return {
     total: listed.total,
-    advice: adviceOf(operation),
+    advice: listed.awaited ? holdAdvice(listed.awaited, listed.total) : adviceOf(operation),
     items: listed.owners.map((owner) => {
       const { reason, procedure } = listed.details?.find((each) => each.owner === owner) ?? {};
-      return { owner, ...stepOf({ owner, procedure }), ...(reason && { reason }) };
+      const step = (listed.awaited?.includes(owner) ? awaitedStepOf : stepOf)({ owner, procedure });
+      return { owner, ...step, ...(reason && { reason }) };
     }),
   };
 }
@@ -32,6 +33,11 @@ function withOldCa({ status: { caRotation } }: TalosOperation): LeftWorkloads | 
   const left = caRotation.workloads?.filter(({ hasOldCa }) => hasOldCa) ?? [];
   const details = left.map(({ owner, leftBecause = '', procedure }) => ({ owner, reason: leftBecause, procedure }));
   return { total: left.length, owners: left.map(({ owner }) => owner), details };
+}
+
+function holdAdvice(awaited: readonly string[], total: number): string {
+  const which = awaited.length === total ? 'each' : `each of ${workloadNames(awaited)}`;
+  return `Restart them now. After the hand-off, the rotation waits until ${which} has restarted, or has the annotation ${SKIP_RESTART_ANNOTATION}=true.`;
 }
 
 function adviceOf({ spec, status }: TalosOperation): string {

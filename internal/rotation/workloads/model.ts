@@ -59,6 +59,21 @@ export interface Eviction extends PodToEvict {
   readonly isFirst?: boolean;
   /** Whether only the workload's leader is ready, so that it goes last. */
   readonly hasStandbys?: boolean;
+  /** Set if the pod stays. Its eviction is then only tried in a dry run. */
+  readonly inPlace?: ContainerStop;
+}
+
+/** The containers of a pod that Talos stops, so that the kubelet starts them again beside the same volumes. */
+export interface ContainerStop {
+  readonly node: string;
+  /** What Ichor first notes on the pod. */
+  readonly mark: {
+    readonly change: 'ca' | 'key';
+    readonly at: number;
+    readonly ready: number;
+    readonly containers: readonly string[];
+  };
+  readonly system?: WorkloadFacts['system'];
 }
 
 /** An unfinished rollout. */
@@ -67,6 +82,8 @@ export interface RolloutReading {
   readonly message: string;
   /** When the restart was requested, in ms since the epoch. Absent if the rollout has another cause. */
   readonly since?: number;
+  /** Set if the restart has yet to begin. The message then says when it will. */
+  readonly isEarly?: boolean;
 }
 
 /** Starts a rollout of a workload, evicts one of its pods, marks their replacements, or deletes those that have failed. */

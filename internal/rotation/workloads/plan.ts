@@ -4,7 +4,14 @@ import { isRestartedBy, type StaleWorkload } from './model.ts';
 import { workloadNames } from './names.ts';
 import { heldText } from './restart.ts';
 import { stepClause, stepOf } from './steps.ts';
-import { isCoveredBy, isUnaffected, restartsApplications, type Verdict, verdictOf } from './verdict.ts';
+import {
+  isCoveredBy,
+  isUnaffected,
+  restartsApplications,
+  restartsInPlace,
+  type Verdict,
+  verdictOf,
+} from './verdict.ts';
 
 /** The facts about a rotation that determine whether its options for workloads have any effect. */
 export interface WorkloadEffects {
@@ -25,11 +32,13 @@ export interface PlannedWorkload extends StaleWorkload {
   readonly lacksRoom?: boolean;
   /** Whether the policy `Needed` may leave it running. */
   readonly mayBeSpared?: boolean;
+  /** Whether the switch to the new CA will wait for its owner. */
+  readonly isAwaited?: true;
 }
 
 /** A workload as a plan shows it. */
 export interface JudgedWorkload
-  extends Pick<StaleWorkload, 'owner' | 'pods' | 'restartable'>,
+  extends Pick<PlannedWorkload, 'owner' | 'pods' | 'restartable' | 'isAwaited'>,
     Omit<Verdict, 'isAwaited'> {
   /** How its owner restarts it, if Ichor does not. */
   readonly step?: string;
@@ -38,7 +47,7 @@ export interface JudgedWorkload
 /** The verdict on each workload of a plan. */
 export function judged(spec: Spec, workloads: readonly PlannedWorkload[]): JudgedWorkload[] {
   return workloads.map((each) => {
-    const { owner, pods, restartable } = each;
+    const { owner, pods, restartable, isAwaited } = each;
     const { verdict, reason } = plannedVerdict(spec, each);
     return {
       owner,
@@ -47,6 +56,7 @@ export function judged(spec: Spec, workloads: readonly PlannedWorkload[]): Judge
       verdict,
       reason,
       ...(verdict === 'yours' && { step: stepClause(stepOf(each)) }),
+      ...(isAwaited && { isAwaited }),
     };
   });
 }
@@ -92,7 +102,11 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
     if (isAwaited) return { ...each, heldBy: reason };
     return verdict === 'restart' && each.heldBy !== undefined ? each : [];
   });
-  const managed = namesByRemark(selected, ({ managedBy }) => managedBy);
+  const { kept = [], replaced = [] } = Object.groupBy(selected, (each) =>
+    restartsInPlace(spec, each) ? 'kept' : 'replaced',
+  );
+  const erased = replaced.filter(({ emptyDir }) => emptyDir).map(({ owner }) => owner);
+  const managed = namesByRemark(replaced, ({ managedBy }) => managedBy);
   const evicted = namesByRemark(selected, ({ evictedBecause }) => evictedBecause);
   const lacking = namesByRemark(
     selected.filter(({ lacksRoom }) => lacksRoom),
@@ -128,6 +142,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       ],
       down.length > 0 &&
         `These workloads are down for a moment at each restart, one at a time: ${workloadNames(down)}.`,
+      erased.length > 0 && `A restart erases the emptyDir volumes of these workloads: ${workloadNames(erased)}.`,
       evicted.length > 0 &&
         `A rollout does not suit these workloads, so Ichor evicts their pods one at a time: ${evicted}.`,
       managed.length > 0 &&
@@ -139,6 +154,8 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       policy === 'Needed' && { text: countsText(judged(spec, workloads)), isGeneral: true },
       selected.length > 0 &&
         `Workloads that restart, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
+      kept.length > 0 &&
+        `These keep a database in an emptyDir, so only their containers restart: ${workloadNames(kept.map(({ owner }) => owner))}.`,
     ),
   ];
 }

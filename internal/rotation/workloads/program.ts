@@ -3,6 +3,8 @@ export interface TokenUse {
   readonly first: number;
   readonly last: number;
   readonly watches: boolean;
+  /** The latest time at which it can have been issued. Known only once an API server has found it stale. */
+  readonly issuedBy?: number;
 }
 
 /** One watch, on the API server of one node. */

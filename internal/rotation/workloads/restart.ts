@@ -2,7 +2,7 @@ import type { Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, timestamp } from '../context.ts';
 import { type Decision, waitFor } from '../decision.ts';
 import { someNames } from '../names.ts';
-import { type StaleWorkload, sharesBudget } from './model.ts';
+import { type Eviction, type StaleWorkload, sharesBudget } from './model.ts';
 import { shownName } from './names.ts';
 import { withRecords } from './records.ts';
 import { verdictOf } from './verdict.ts';
@@ -76,8 +76,7 @@ function stepOf(context: Context, { reason, symptom }: RestartRound, workload: S
     ...(replacements && { replacements }),
   } as const;
   if (replacements) return { kind: 'act', effect, reason, message: `${owner}: marking its new pods as restarted` };
-  const why = evict?.why ?? 'its rollout was undone or has stalled';
-  const action = evict ? `${why}, so Ichor evicts ${evict.name}` : 'restarting it';
+  const action = evict ? stepText(evict) : 'restarting it';
   // Omit a count of zero stale pods, which occurs when Ichor continues a restart that another change began.
   const found = pods > 0 ? `${counted(pods, 'pod')} ${symptom}; ` : '';
   const record = { owner, action: 'Restarted', ...(ready && { readyBefore: ready }) } as const;
@@ -88,11 +87,18 @@ function stepOf(context: Context, { reason, symptom }: RestartRound, workload: S
   return { kind: 'act', effect, reason, message: `${owner}: ${found}${action}`, mark };
 }
 
+function stepText({ name, inPlace, why = 'its rollout was undone or has stalled' }: Eviction): string {
+  return inPlace
+    ? `its database is in an emptyDir, so Ichor restarts the containers of ${name}`
+    : `${why}, so Ichor evicts ${name}`;
+}
+
 /**
  * Names a workload that is rolling out. If Ichor did not request the rollout, adds its state, because it may be stuck,
  * for example on a node that is off.
  */
 function rollingText({ owner, restart }: StaleWorkload): string {
+  if (restart?.isEarly) return `${owner} (${restart.message})`;
   return restart === undefined || restart.since !== undefined
     ? owner
     : `${owner} (once it is ready: ${restart.message})`;

@@ -4,7 +4,7 @@ import { accountsForContainers, type CallingPod, type Program } from './program.
 export const TOKEN_REREAD_MS = 60_000;
 
 /** The clients in one program reread the file at different times, so a replaced token may be in use for this long. */
-const OVERLAP_MS = 90_000;
+export const OVERLAP_MS = 90_000;
 
 /** A pod that got its first token from the old key. */
 export interface TokenPod extends CallingPod {

@@ -1,5 +1,6 @@
 import { type RestartChoice, type RestartPolicy, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
-import { isStorage, type Procedure } from './steps.ts';
+import type { OldTokenUse } from '../keys/old-token-use.ts';
+import { isCsiPlugin, isStorage, type Procedure } from './steps.ts';
 import type { TokenHabit } from './token-habit.ts';
 
 /** What is known about a workload. A fact that is absent never spares it a restart. */
@@ -14,6 +15,7 @@ export interface WorkloadFacts {
   readonly usesApi?: keyof typeof API_USE | false;
   /** Read only for a new service-account key. */
   readonly tokenHabit?: TokenHabit;
+  readonly oldTokenUse?: OldTokenUse;
   /** Whether the spec or an annotation skips it. */
   readonly isSkipped?: boolean;
   /** The object that controls it, as `Kind/name`. */
@@ -22,6 +24,12 @@ export interface WorkloadFacts {
   readonly obstacle?: string;
   /** How its owner restarts it, unless that is the usual way for its kind. */
   readonly procedure?: Procedure;
+  /** What its pods keep in an emptyDir: a database, or what may be data. */
+  readonly emptyDir?: 'database' | 'data';
+  /** Whether it is a CSI node plugin, and a complete audit log has no request of it. */
+  readonly isSilent?: boolean;
+  /** Whether the CLI runs in its only old pod. */
+  readonly isOwnPod?: boolean;
 }
 
 /** Who restarts a workload, if anyone has to. */
@@ -56,6 +64,7 @@ export function verdictOf(spec: RestartChoice, facts: WorkloadFacts): Verdict {
   const spared = isSparing ? whySpared(facts) : undefined;
   if (spared !== undefined) return { verdict: 'unaffected', reason: spared };
   if (facts.isSkipped) return yours(obstacle === undefined ? 'it is skipped' : `it is skipped, and ${obstacle}`);
+  if (facts.isOwnPod) return yours('Ichor runs in its pod');
   if (isStorage(facts.procedure)) return yours(obstacle ?? 'it is a storage daemon');
   if (!facts.restartable) return yours(obstacle ?? whyNoRollout(facts));
   if (!isCoveredBy(policy, facts)) return yours(obstacle ?? `the restart policy is ${policy.toLowerCase()}`);
@@ -63,6 +72,11 @@ export function verdictOf(spec: RestartChoice, facts: WorkloadFacts): Verdict {
   if (isSparing && managedBy !== undefined) return yours(`it belongs to ${managedBy}`);
   const reason = isSparing && usesApi ? API_USE[usesApi] : 'it mounts ca.crt or a token';
   return { verdict: 'restart', reason: system === undefined ? reason : SYSTEM[system] };
+}
+
+/** Whether a restart of this workload keeps its pods, and stops only their containers. A leak response replaces them. */
+export function restartsInPlace(spec: RestartChoice, { emptyDir }: Pick<WorkloadFacts, 'emptyDir'>): boolean {
+  return emptyDir === 'database' && restartPolicyOf(spec) === 'Needed' && !spec.rotation?.compromised;
 }
 
 /** Whether `Needed` would leave a workload alone. Under every policy, its owner then has nothing to do. */
@@ -75,6 +89,7 @@ function whyNoRollout({ managedBy }: WorkloadFacts): string {
 }
 
 function whySpared({ usesApi, procedure, tokenHabit }: WorkloadFacts): string | undefined {
+  if (tokenHabit === 'rereads' && isCsiPlugin(procedure)) return 'it is a CSI node plugin, which rereads its token';
   if (usesApi !== false) return tokenHabit === 'rereads' ? 'the audit log shows that it rereads its token' : undefined;
   return `it ${isStorage(procedure) ? 'is a storage daemon' : 'has no role'}, and the audit log shows no request of it`;
 }

@@ -48,6 +48,8 @@ export interface Advice {
   readonly when?: (signs: Signs) => boolean;
   /** Other pods' volumes may depend on it, so Ichor never restarts it. */
   readonly isStorage?: true;
+  /** The step leaves its pods running, so Ichor cannot see it. */
+  readonly keepsPods?: true;
   readonly command?: (namespace: string, name: string, kind: string) => string | undefined;
   /** What to do in place of a command, or to mind when running it. */
   readonly note?: string;

@@ -28,6 +28,7 @@ function postgres(apiGroup: string, plugin: string): Product {
 function reloadWith(program: string): Advice {
   return {
     when: ({ isOnDelete }) => isOnDelete,
+    keepsPods: true,
     command: () => `${program} write sys/plugins/reload/backend mounts=auth/kubernetes`,
     note: 'for each Kubernetes auth mount, after waiting 90 s; update any stored kubernetes_ca_cert or token_reviewer_jwt instead; Ichor cannot see a reload',
   };

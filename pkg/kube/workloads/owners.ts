@@ -4,6 +4,7 @@ import { type CallOptions, type KubeClient, pathOf } from '../transport/client.t
 import { listSome } from '../transport/lists.ts';
 import { type PodTraits, traitsOf } from './pod-traits.ts';
 import { controllerOf, isFinished, isMirrorPod, mountsRootCa, scanPods } from './pods.ts';
+import { REWRITTEN_WITHIN_MS, runningContainers, wasRestartedInPlace } from './stopped-containers.ts';
 import { type SystemRole, systemRoleOf } from './system-role.ts';
 import { restartTimeIn } from './workloads.ts';
 
@@ -75,6 +76,7 @@ export async function groupPodOwners(
  */
 export function mayPredate(pod: PodObject, changedAt: number, skewMs: number, newestOldAt: number = Infinity): boolean {
   if (madeAt(pod) > newestOldAt && isRestartAfter(madeAt(pod), changedAt)) return false;
+  if (wasRestartedInPlace(pod, 'ca', changedAt)) return false;
   return !isFromRestart(pod, changedAt, skewMs) && predates(pod, changedAt + skewMs);
 }
 
@@ -124,12 +126,6 @@ function summaryOf(pod: PodObject, traits: PodTraits): PodSummary {
 }
 
 /**
- * How long the kubelet may take to update a mounted ConfigMap: its sync period plus its cache age. A container that
- * restarts in that time still reads the old file. This margin also covers a node whose clock is up to that far ahead.
- */
-const REWRITTEN_WITHIN_MS = 120_000;
-
-/**
  * The pod's creation time by the API server's clock. A pod created after the root CA changed has the new `ca.crt`,
  * whatever its node's clock says.
  */
@@ -145,10 +141,7 @@ function isLiveWorkload(pod: PodObject): boolean {
  * When the oldest running container started, because each reads its files at startup. Infinity if none is running yet.
  */
 function startOf(pod: PodObject): number {
-  const starts = (pod.status?.containerStatuses ?? [])
-    .map((container) => parseTime(container.state?.running?.startedAt))
-    .filter((start) => start !== undefined);
-  return Math.min(...starts);
+  return Math.min(...runningContainers(pod).flatMap(({ startedAt }) => parseTime(startedAt) ?? []));
 }
 
 async function deploymentsByReplicaSet(

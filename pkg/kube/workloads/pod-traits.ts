@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { OwnerReference, PodObject, Volume } from '../objects.ts';
 import { parseTime } from '../times.ts';
+import { hasDatabaseInEmptyDir, hasDataInEmptyDir } from './empty-dirs.ts';
 import { startMsOf } from './pod-start.ts';
 import { controllerOf } from './pods.ts';
 
@@ -18,6 +19,8 @@ export interface PodTraits {
   readonly images: readonly string[];
   readonly hostPaths: readonly string[];
   readonly claims: readonly string[];
+  /** What a new pod would start without: a database, or what may be data. */
+  readonly emptyDir: 'database' | 'data' | false;
   readonly labels: Readonly<Record<string, string>>;
   /** The keys of the annotations and labels that are not turned off. */
   readonly flags: readonly string[];
@@ -80,6 +83,7 @@ export function traitsOf(pod: PodObject, neighbour?: PodTraits): PodTraits {
       'claims',
       volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []),
     ),
+    emptyDir: hasDatabaseInEmptyDir(pod) ? 'database' : hasDataInEmptyDir(pod) && 'data',
     labels: shared('labels', labels),
     flags: shared('flags', flagsOf(pod.metadata)),
     controller: shared('controller', controllerOf(pod)),

@@ -2,6 +2,7 @@ import type { OwnerReference, PodObject } from '../objects.ts';
 import { parseTime } from '../times.ts';
 import { type CallOptions, type KubeClient, pathOf } from '../transport/client.ts';
 import { listAll, listSome } from '../transport/lists.ts';
+import type { PodName } from './evict.ts';
 
 const PODS = pathOf('api', 'v1', 'pods');
 
@@ -103,4 +104,19 @@ export function mountedSecrets(pod: PodObject): readonly string[] {
 /** The pods of several nodes. */
 export async function podsOnNodes(client: KubeClient, nodes: readonly string[]): Promise<PodObject[]> {
   return (await Promise.all(nodes.map((node) => podsOnNode(client, node)))).flat();
+}
+
+/** Sets annotations on the pod with this UID. */
+export async function annotatePod(
+  client: KubeClient,
+  { namespace, name, uid }: PodName,
+  annotations: Readonly<Record<string, string>>,
+): Promise<void> {
+  await client.request({
+    method: 'PATCH',
+    path: pathOf('api', 'v1', 'namespaces', namespace, 'pods', name),
+    body: { metadata: { uid, annotations } },
+    contentType: 'application/merge-patch+json',
+    doing: `annotate the pod ${namespace}/${name}`,
+  });
 }

@@ -5,7 +5,7 @@ import { type CallOptions, type KubeClient, pathOf } from '../transport/client.t
 import { takenBack } from '../transport/errors.ts';
 import { listAll, listSome } from '../transport/lists.ts';
 import { idleSince, type PodTrouble, troubleOf } from './pod-trouble.ts';
-import { controllerOf, isFinished, scanPods } from './pods.ts';
+import { annotatePod, controllerOf, isFinished, scanPods } from './pods.ts';
 import { type SystemRole, systemRoleOf } from './system-role.ts';
 
 /** A workload whose pods can be replaced by a new rollout. */
@@ -71,13 +71,7 @@ export async function markRestarted(
   pod: Pick<WorkloadPod, 'name' | 'uid'>,
   at: number,
 ): Promise<void> {
-  await client.request({
-    method: 'PATCH',
-    path: pathOf('api', 'v1', 'namespaces', namespace, 'pods', pod.name),
-    body: { metadata: { uid: pod.uid, annotations: { [RESTARTED_AT]: toTime(at) } } },
-    contentType: 'application/merge-patch+json',
-    doing: `annotate the pod ${namespace}/${pod.name}`,
-  });
+  await annotatePod(client, { namespace, name: pod.name, uid: pod.uid }, { [RESTARTED_AT]: toTime(at) });
 }
 
 /**
@@ -240,21 +234,24 @@ export async function listWorkloadPods(
   of: WorkloadName,
   workload: WorkloadObject,
 ): Promise<readonly WorkloadPod[]> {
-  return await podsOfWorkload(client, of, workload, (pod) => {
-    const { name, uid, creationTimestamp } = pod.metadata;
-    const trouble = troubleOf(pod);
-    const idle = idleSince(pod);
-    return {
-      name,
-      uid,
-      node: pod.spec.nodeName,
-      isReady: trouble === undefined,
-      system: systemRoleOf(pod),
-      createdAt: parseTime(creationTimestamp) ?? 0,
-      trouble,
-      ...(idle !== undefined && { idleSince: idle }),
-    };
-  });
+  return await podsOfWorkload(client, of, workload, workloadPodOf);
+}
+
+/** What a restart needs to know of a pod. */
+export function workloadPodOf(pod: PodObject): WorkloadPod {
+  const { name, uid, creationTimestamp } = pod.metadata;
+  const trouble = troubleOf(pod);
+  const idle = idleSince(pod);
+  return {
+    name,
+    uid,
+    node: pod.spec.nodeName,
+    isReady: trouble === undefined,
+    system: systemRoleOf(pod),
+    createdAt: parseTime(creationTimestamp) ?? 0,
+    trouble,
+    ...(idle !== undefined && { idleSince: idle }),
+  };
 }
 
 /**

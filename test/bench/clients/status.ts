@@ -78,7 +78,8 @@ succeeded(
   'wait',
   await cluster.kubectl(['wait', '--for=condition=Ready', 'pod/idle', '--timeout=300s'], { timeoutMs: 310_000 }),
 );
-await ichor('cluster rotate --only kubernetes --yes --follow --settle 1s');
+// The measurement needs a pod that has not restarted.
+await ichor('cluster rotate --only kubernetes --skip-workload default/idle --yes --follow --settle 1s');
 await directory.handBack();
 const files = [];
 for (let index = 0; index < FILES; index += 1) files.push(await addFile(index));

@@ -1,4 +1,17 @@
-import { anApp, aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import {
+  anApp,
+  aScenario,
+  CA,
+  clusterWith,
+  KEY,
+  POLL,
+  POSTGRES,
+  PROMETHEUS,
+  REBOOTS,
+  ROLLING_CA,
+  VAULT,
+  WATCH,
+} from './builders.ts';
 import type { Scenario } from './scenario.ts';
 
 const PINNED = { placement: 'pinned' } as const;
@@ -25,11 +38,15 @@ export const SAMPLE: Readonly<Record<string, Scenario>> = {
     strategy: 'OnDelete',
     containers: [[{ ...POLL, token: 'never' }]],
   }),
-  'a workload that Ichor cannot restart calls rarely, and reads its CA once': aScenario('1+0', '--only kubernetes', {
-    kind: 'StatefulSet',
-    strategy: 'OnDelete',
+  'a workload that Ichor cannot restart calls rarely, and reads its CA once': aScenario('1+0', ROLLING_CA, {
+    kind: 'Database',
     containers: [[{ ...POLL, every: 2_400, ca: 'never' }]],
   }),
+  'one workload has a database in an emptyDir, and only their owner can restart two others': clusterWith('1+0', [
+    PROMETHEUS,
+    POSTGRES,
+    VAULT,
+  ]),
   'two of three replicas share a node': aScenario('1+1', REBOOTS, { kind: 'StatefulSet', replicas: 3 }, { seed: 28 }),
 };
 

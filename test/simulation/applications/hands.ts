@@ -1,5 +1,7 @@
 // What the owner does to applications, as with kubectl.
+import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { toTime } from '../../../pkg/kube/index.ts';
+import { stopContainer } from './world/containers.ts';
 import { deletePod } from './world/kubelet.ts';
 import { type App, isOrdered, isOut, isSick, livePods, type Site, servingCount } from './world/model.ts';
 
@@ -33,6 +35,29 @@ export async function awaitStart(site: Site, app: App): Promise<void> {
 export function rolloutRestart({ world, tell }: Site, app: App): void {
   tell(`the owner restarts ${app.spec.name}`);
   app.revisions.push({ annotations: { 'kubectl.kubernetes.io/restartedAt': toTime(world.clock.now()) }, size: 0 });
+}
+
+/** Gives a workload the skip annotation. Ichor does not read a custom resource, so that one's pods get it. */
+export function annotate({ tell }: Site, app: App): void {
+  tell(`the owner annotates ${app.spec.name}`);
+  for (const each of app.spec.kind === 'Database' ? app.pods : [app])
+    each.annotations = { ...each.annotations, [SKIP_RESTART_ANNOTATION]: 'true' };
+}
+
+/** After the printed 90 s, makes the running programs read `ca.crt` again, as Vault's plugin reload does. */
+export async function reload(site: Site, app: App): Promise<void> {
+  await pass(site, 90);
+  site.tell(`the owner reloads ${app.spec.name}`);
+  for (const { run } of livePods(app)) for (const { ca } of run?.clients ?? []) ca.value = run.files.ca;
+}
+
+/** Stops the containers of one pod at a time, as with talosctl, once the printed four minutes have passed. */
+export async function restartContainers(site: Site, app: App): Promise<void> {
+  await pass(site, 240);
+  for (const pod of livePods(app).filter(({ run }) => run)) {
+    for (const container of app.spec.containers.keys()) stopContainer(site, pod, container, 'owner');
+    await pass(site, app.spec.startSeconds + 10);
+  }
 }
 
 /** Deletes the pods one at a time, and stops if one does not return. Calls `between` while a pod is missing. */

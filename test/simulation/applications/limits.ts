@@ -1,4 +1,4 @@
-import { anApp, aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import { anApp, aScenario, CA, CSI_PLUGIN, DEFAULT_CA, KEY, POLL, REBOOTS, ROLLING_CA, WATCH } from './builders.ts';
 import { CORPUS } from './corpus/stored.ts';
 import { DRAIN_PINS } from './drain-limits.ts';
 import { type Pin, pin, timesOf, told } from './pin.ts';
@@ -42,7 +42,24 @@ const LEFT = { kind: 'StatefulSet', strategy: 'OnDelete' } as const;
 const CHECK_PASSES = 'W2 the check fails while a workload that Ichor left is cut off';
 const RARE_TOKEN = { containers: [[POLL, { ...POLL, every: 2_400, token: 'never' }]] } as const;
 
+const CUT_OFF = 'W10 a new CA cuts off no workload that Ichor left';
+const DAILY = { containers: [[{ ...POLL, every: 86_400, ca: 'never' }]] } as const;
+
+/** Whether no client of the application calls within the hour of the audit log that Ichor reads. */
+const callsRarely = ({ apps: [{ containers }] }: Finding): boolean =>
+  containers.flat().every(({ calls, every }) => calls === 'poll' && every > 3_600);
+
 const PINS: Readonly<Record<string, Pin>> = {
+  'a CSI node plugin calls too rarely for the audit log to show it': {
+    scenario: aScenario('1+0', DEFAULT_CA, { ...CSI_PLUGIN, ...DAILY }),
+    rules: [CUT_OFF],
+    when: (failure) => failure.apps[0].isCsiPlugin && callsRarely(failure),
+  },
+  'a workload without a role calls too rarely for the audit log to show it': {
+    scenario: aScenario('1+0', DEFAULT_CA, { ...DAILY, hasRole: false }),
+    rules: [CUT_OFF, 'W2 a spared workload keeps the API'],
+    when: (failure) => !failure.apps[0].hasRole && callsRarely(failure),
+  },
   'a rare caller caches its token under the user agent of one that rereads': {
     scenario: {
       ...aScenario('1+0', KEY, {}),
@@ -63,8 +80,8 @@ const PINS: Readonly<Record<string, Pin>> = {
     when: (failure) => isBesidePollerThatWorks(failure) && failure.message.includes(' is Unknown'),
   },
   'a rare caller caches its CA under the user agent of one that rereads': {
-    scenario: aScenario('1+0', '--only kubernetes', {
-      ...LEFT,
+    scenario: aScenario('1+0', ROLLING_CA, {
+      kind: 'Database',
       containers: [[POLL, { ...POLL, every: 2_400, ca: 'never' }]],
     }),
     rules: ['W2 working means connected', CHECK_PASSES],
@@ -110,8 +127,8 @@ const PINS: Readonly<Record<string, Pin>> = {
   'the log loses the habit of a poller beside a watcher that works': {
     scenario: aScenario(
       '1+0',
-      '--only kubernetes',
-      { ...LEFT, containers: [[WATCH, { ...POLL, ca: 'never' }]] },
+      ROLLING_CA,
+      { kind: 'Database', containers: [[WATCH, { ...POLL, ca: 'never' }]] },
       { mishap: { what: 'rollover', stage: 'Issuing', seconds: 15 } },
     ),
     rules: ['W2 working means connected', CHECK_PASSES],
@@ -230,7 +247,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       seed: 1177,
       controlPlanes: 3,
       workers: 0,
-      flags: '--only kubernetes',
+      flags: `${DEFAULT_CA} --skip-workload apps/alder,apps/birch`,
       apps: [
         {
           name: 'alder',

@@ -1,7 +1,22 @@
-import { type OperationStatus, SKIP_RESTART_ANNOTATION, type WorkloadRow } from '../../../api/v1alpha1/index.ts';
+import {
+  type OperationStatus,
+  type Remedy,
+  SKIP_RESTART_ANNOTATION,
+  type WorkloadRow,
+} from '../../../api/v1alpha1/index.ts';
 import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
 import { type Block, type Check, type Fail, names, rowOf, type Scene, type Status } from './checks/check.ts';
-import { awaitStart, heal, makeRoom, pass, replacePods, rolloutRestart } from './hands.ts';
+import {
+  annotate,
+  awaitStart,
+  heal,
+  makeRoom,
+  pass,
+  reload,
+  replacePods,
+  restartContainers,
+  rolloutRestart,
+} from './hands.ts';
 import type { Scenario } from './scenario.ts';
 import { type Result, type Terminal, TIMEOUT_SECONDS } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
@@ -150,6 +165,7 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
     return true;
   }
   if (await repairNode(session, message)) return true;
+  if (reason === 'AwaitingWorkloadRestarts' && scenario.onBlock !== 'skip') return takeSteps(site, remedies[0]);
   const named = site.apps.filter((app) => names(message, app));
   const fixable = named.filter(
     (app) =>
@@ -165,6 +181,24 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
   for (const app of fixable) await repairApp(site, app, message);
   const again = remedies.find(({ args }) => args?.join(' ') === 'operation resume');
   return again ? runRemedy(session, again.args) : fixable.length > 0;
+}
+
+/** Takes the printed step for each workload that holds the switch. Returns whether there was one. */
+async function takeSteps(site: Site, { description = '' }: Partial<Remedy> = {}): Promise<boolean> {
+  const steps = description.split(/(?=For apps\/)/);
+  const awaited = site.apps.filter((app) => names(description, app));
+  for (const app of awaited) {
+    const step = steps.find((each) => names(each, app));
+    if (app.pods.some(isSick)) {
+      heal(site, app);
+      await awaitStart(site, app);
+    }
+    if (step.includes('talosctl restart')) await restartContainers(site, app);
+    else if (step.includes('reload')) await reload(site, app);
+    else await replacePods(site, app);
+    if (step.includes(SKIP_RESTART_ANNOTATION)) annotate(site, app);
+  }
+  return awaited.length > 0;
 }
 
 async function runRemedy({ scene, terminal, fail }: Session, args: readonly string[]): Promise<boolean> {

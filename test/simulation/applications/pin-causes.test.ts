@@ -85,6 +85,14 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'the replica has moved': rewritten(/(alder-\S+) on cp1 is ready/, '$1 on w1 is ready'),
     'only one drain evicted the replica': without(/alder-r0-p1 on cp1 stops/),
   },
+  'a CSI node plugin calls too rarely for the audit log to show it': {
+    'it is no CSI plugin': withApps({ isCsiPlugin: false }),
+    'it calls steadily': withApps({ containers: [[{ ...POLL, ca: 'never' }]] }),
+  },
+  'a workload without a role calls too rarely for the audit log to show it': {
+    'it has a role': withApps({ hasRole: true }),
+    'it calls steadily': withApps({ containers: [[{ ...POLL, ca: 'never' }]] }),
+  },
   'a rare caller caches its CA under the user agent of one that rereads': {
     'the caller is steady': rewritten('poll 2400 s', 'poll 15 s'),
     'the other client has its own container': withApps({

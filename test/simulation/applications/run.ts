@@ -7,6 +7,7 @@ import { type Check, type Fail, type Failure, isLeakResponse, names, type Scene 
 import { type Comparison, noWorseThanScript, timeOutages } from './checks/comparison.ts';
 import { cordonsEnd } from './checks/cordons.ts';
 import { outagesAreShort } from './checks/downtime.ts';
+import { databasesSurvive, switchCutsNothingOff } from './checks/losses.ts';
 import { noAvoidableOutage } from './checks/outages.ts';
 import { waitsEnd } from './checks/waits.ts';
 import { workingIsTrue } from './checks/working.ts';
@@ -47,9 +48,11 @@ const CHECKS = [
   outagesAreShort,
   attemptsAreCounted,
   cordonsEnd,
+  databasesSurvive,
+  switchCutsNothingOff,
 ];
 
-/** Rotates a cluster under its applications, and checks the promises W1 to W8. */
+/** Rotates a cluster under its applications, and checks the promises W1 to W10. */
 export async function run(scenario: Scenario): Promise<Outcome> {
   using folder = aFolder();
   const story: string[] = [];
@@ -91,7 +94,7 @@ export async function run(scenario: Scenario): Promise<Outcome> {
 }
 
 /** The scenario's world, just before the rotation. */
-async function setUp(scenario: Scenario, story: string[]): Promise<Pick<Session, 'site' | 'uncordon'>> {
+export async function setUp(scenario: Scenario, story: string[]): Promise<Pick<Session, 'site' | 'uncordon'>> {
   const { seed, controlPlanes, workers, apps, bootSeconds, cordoned } = scenario;
   const world = await createCluster(seed, { controlPlanes, workers, shape: 'typed', version: '1.14.1' });
   if (bootSeconds) Object.assign(world.timing, { boot: [bootSeconds * 1_000, bootSeconds * 1_000] });

@@ -1,6 +1,7 @@
 import '../../support/setup.ts';
 import { parseArgs } from 'node:util';
 import { limitOf, Tally } from '../tally.ts';
+import { withDatabases } from './databases.ts';
 import { fullScenarioOf } from './full-clusters.ts';
 import { LIMITS } from './limits.ts';
 import { isSafetyRule } from './rules.ts';
@@ -33,7 +34,7 @@ const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 const seeds = values.seed.split(',').map(Number);
 const mostRuns = values.applications ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
 const endsAt = performance.now() + Number(values.seconds ?? (mostRuns === Infinity ? 30 : Infinity)) * 1_000;
-const draw = (seed: number): Scenario => (seed % 5 === 0 ? fullScenarioOf(seed) : scenarioOf(seed));
+const draw = (seed: number): Scenario => (seed % 5 === 0 ? fullScenarioOf(seed) : withDatabases(scenarioOf(seed)));
 const replayOf = (scenario: Scenario): string => `npm run search -- --applications '${JSON.stringify(scenario)}'`;
 // A replay fails on every rule, and even on a known limit.
 const isFatal = ({ rule }: Finding): boolean => values.applications !== undefined || isSafetyRule(rule);

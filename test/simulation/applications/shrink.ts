@@ -16,6 +16,8 @@ const TRAITS = [
   'detachSeconds',
   'webhook',
   'priority',
+  'sidecars',
+  'emptyDir',
 ] as const;
 
 function* simpler(scenario: Scenario): Generator<Scenario> {
@@ -32,7 +34,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
       ...TRAITS.filter((key) => app[key] && (key !== 'strategy' || app.readiness !== 'leader')).map((key) => ({
         [key]: undefined,
       })),
-      ...(app.containers.length > 1 ? app.containers.map((each) => ({ containers: [each] })) : []),
+      ...(app.containers.length > 1 ? app.containers.map((each) => ({ containers: [each], sidecars: undefined })) : []),
     ];
     for (const change of changes) yield { ...scenario, apps: apps.with(index, { ...app, ...change }) };
   }

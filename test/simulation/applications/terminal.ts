@@ -8,12 +8,10 @@ import { aCliEnvironment } from '../../builders/cli.ts';
 import { aTalosconfig } from '../../builders/talosconfig.ts';
 import { openQuickStore } from '../journeys/quick-store.ts';
 import { createTime } from '../journeys/time.ts';
-import { createFaultPlan, createProcess, type Fault, type SimProcess } from '../ports/faults.ts';
-import { createSimConnections } from '../ports/index.ts';
-import { createSimKube } from '../ports/kube-client.ts';
+import { createFaultPlan, createProcess, type Fault, type PinnedFault, type SimProcess } from '../ports/faults.ts';
 import type { Check } from './checks/check.ts';
+import { connectSite } from './connections.ts';
 import { LULL_POLL_MS, lullOf } from './lull.ts';
-import { createApi } from './world/api.ts';
 import type { Site } from './world/model.ts';
 import { hasIchorsCordon } from './world/nodes.ts';
 
@@ -42,33 +40,18 @@ export async function createTerminal(
 ) {
   const { world } = site;
   const { clock } = world;
-  const planned: Fault[] = [];
+  const planned: (Fault | PinnedFault)[] = [];
   const faults = createFaultPlan(world, planned);
-  const serve = createApi(site);
   const endpoints = world.planes().map(({ address }) => address);
   const talosconfig = await aTalosconfig(world.bundle.talos, clock.now(), { endpoints });
   writeFileSync(join(directory, 'secrets.yaml'), await world.mint.bundle().write(), { mode: 0o600 });
   writeFileSync(join(directory, 'talosconfig'), talosconfig, { mode: 0o600 });
   let interrupt = new AbortController();
   let expireTimeout: (() => void) | undefined;
+  let ownPod: Connections['ownPod'];
   const beside: string[] = [];
 
-  function connect(process: SimProcess): Connections {
-    const connections = createSimConnections(world, process, faults);
-    return {
-      ...connections,
-      kube: (options) => createSimKube({ world, process, faults, options, serve }),
-      talos(options) {
-        const client = connections.talos(options);
-        async function* file(path, call) {
-          // The simulator's own read fails if the node is down.
-          await Array.fromAsync(client.logs.file(path, call));
-          yield site.log.read(client.name);
-        }
-        return { ...client, logs: { ...client.logs, file } };
-      },
-    };
-  }
+  const connect = (process: SimProcess): Connections => ({ ...connectSite(site, process, faults), ownPod });
 
   function announce(line: string): void {
     site.tell(`$ ichor ${line}`);
@@ -157,6 +140,14 @@ export async function createTerminal(
     expireTimeout: (): void => stop(() => expireTimeout?.()),
     /** Runs a command in a second terminal, before the running one next reads the cluster. */
     runBeside: (line: string): void => void beside.push(line),
+    /** The names of the changes that all commands have made. */
+    calls: faults.calls,
+    /** Plans a fault for the running command, or else for the next. */
+    plan: (fault: Fault | PinnedFault): void => void planned.push(fault),
+    /** Runs the next commands in the pod with this UID. */
+    moveInto(uid: string): void {
+      ownPod = { uid };
+    },
     /** Kills the running command just after its next change to the cluster. */
     kill: (): void => stop(() => planned.push({ at: faults.calls.length, outcome: 'crash-after' })),
   };

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createMint } from '../../../internal/simulator/index.ts';
+import { clusterWith, KEY, POSTGRES, PROMETHEUS, VAULT } from '../applications/builders.ts';
 import { run, type Scenario } from '../harness/index.ts';
 import { journey } from '../journeys/found.ts';
-import type { Journey } from '../journeys/journey.ts';
 import type { Patch } from '../patched.ts';
 import { rotation } from '../rotation-scenarios.ts';
 import { brisk, plain } from '../scenarios.ts';
@@ -12,7 +12,7 @@ import { edit } from './mutant.ts';
 
 /** A planted bug, a run that triggers it, and the check that must detect it. */
 interface Directed extends Patch {
-  readonly run: Scenario | Journey;
+  readonly run: Parameters<typeof replay>[0];
   readonly fails: RegExp;
 }
 
@@ -38,6 +38,10 @@ const DROPS_TARGET = edit(
   'targets.includes(target));',
   "targets.includes(target) && target !== 'cluster-identity');",
 );
+
+const REPLACES_DATABASES = edit('internal/rotation/workloads/verdict.ts', "emptyDir === 'database'", 'false');
+
+const NEVER_HOLDS = edit('internal/rotation/workloads/switch-hold.ts', '!isUrgent(operation)', 'false');
 
 const DIRECTED: readonly Directed[] = [
   {
@@ -171,6 +175,24 @@ const DIRECTED: readonly Directed[] = [
       { do: 'restore-store', back: 1 },
     ]),
     fails: /^advice-is-accepted/,
+  },
+  {
+    name: 'a new CA replaces a pod with a database in an emptyDir',
+    edits: [REPLACES_DATABASES],
+    run: clusterWith('1+0', [PROMETHEUS]),
+    fails: /^W9 /,
+  },
+  {
+    name: 'a new token key replaces a pod with a database in an emptyDir',
+    edits: [REPLACES_DATABASES],
+    run: clusterWith('1+0', [PROMETHEUS], { flags: KEY }),
+    fails: /^W9 /,
+  },
+  {
+    name: "the new CA issues before an operator's pods and Vault have restarted",
+    edits: [NEVER_HOLDS],
+    run: clusterWith('1+0', [POSTGRES, VAULT]),
+    fails: /^W10 /,
   },
 ];
 

@@ -1,6 +1,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Scenario as Applications } from '../applications/scenario.ts';
 import type { Scenario } from '../harness/index.ts';
 import type { Journey } from '../journeys/journey.ts';
 import { mutated, type Patch } from '../patched.ts';
@@ -54,8 +55,9 @@ export async function hunt(mutant: Mutant, seed: number, seconds: number): Promi
 }
 
 /** Runs one scenario or journey, with a bug planted if one is given. Returns its first failure. */
-export function replay(run: Scenario | Journey, bug?: Patch): string | undefined {
-  const args = [...(bug ? PLANT : []), ...SEARCH, 'steps' in run ? '--journey' : '--scenario', JSON.stringify(run)];
+export function replay(run: Scenario | Journey | Applications, bug?: Patch): string | undefined {
+  const option = 'steps' in run ? '--journey' : 'apps' in run ? '--applications' : '--scenario';
+  const args = [...(bug ? PLANT : []), ...SEARCH, option, JSON.stringify(run)];
   const env = { ...process.env, MUTANT: JSON.stringify(bug) };
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' });
   return status === 0 ? undefined : (FAILURE.exec(stdout)?.[1] ?? stderr);

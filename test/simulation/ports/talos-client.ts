@@ -47,6 +47,7 @@ import type { Read, Request } from './call-log.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { resourceOf } from './kept-resources.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
+import { POD_CONTAINERS } from './pod-containers.ts';
 import { AUDIT_LOG_FILE, AUDIT_POLICY, AUDIT_POLICY_FILE, apidLogOf, auditLogAt } from './quiet-logs.ts';
 import { stockOf } from './stock.ts';
 import { refusalForTime } from './validity.ts';
@@ -244,7 +245,12 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         checkApidRestart(machine);
         restartApid(world, machine);
       }),
-    stopContainer: (id, call) => change('Restart kube-apiserver', call, (machine) => stopApiServer(world, machine, id)),
+    stopContainer(id, call) {
+      const pods = POD_CONTAINERS.get(world);
+      return pods === undefined || id.startsWith('kube-system/')
+        ? change('Restart kube-apiserver', call, (machine) => stopApiServer(world, machine, id))
+        : change('Restart container', call, (machine) => pods.stop(machine, id));
+    },
     commandLines: (call) => read('Processes', call, ({ plane }) => (plane ? [etcdCommandLine(world)] : [])),
     etcd: {
       defragment: (call) => change('EtcdDefragment', call, (machine) => defragmentEtcd(world, machine)),
@@ -266,7 +272,11 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         return { actorId: `${machine.bootId}/reboot` };
       }),
     bootId: (call) => read('Get BootIDs', call, (machine) => machine.bootId),
-    containers: (call) => read('Containers', call, containersOf),
+    containers: (call) =>
+      read('Containers', call, (machine) => {
+        const pods = POD_CONTAINERS.get(world)?.list(machine);
+        return pods ? [...containersOf(machine), ...pods] : containersOf(machine);
+      }),
     get: <Spec>({ type, namespace, id = '' }: ResourceKind<Spec>, call?: CallOptions & { readonly id?: string }) =>
       read(nameOfGet(type), call, (machine) => {
         if (talosLacks(machine.version, type)) throw fail(nameOfGet(type), 'unsupported', 'unknown resource type');

@@ -12,6 +12,7 @@ import { cutPower } from '../applications/world/nodes.ts';
 import { podObject } from '../applications/world/objects.ts';
 import { createSite } from '../applications/world/site.ts';
 import { createCluster } from '../journeys/cluster.ts';
+import { POD_CONTAINERS } from '../ports/pod-containers.ts';
 
 const SET = { kind: 'StatefulSet', replicas: 3 } as const;
 const PINNED = { placement: 'pinned' } as const;
@@ -52,6 +53,42 @@ async function running(...specs: Partial<AppSpec>[]) {
 }
 
 describe('the world of applications', () => {
+  it('starts a stopped container again in its pod, with the files of that time', async () => {
+    const once = [{ ...WATCH, ca: 'never' }] as const;
+    const { site, app, plane, pass } = await running({ containers: [once, once], sidecars: 1, ...PINNED });
+    const [pod] = app.pods;
+    const runtime = POD_CONTAINERS.get(site.world);
+    const sidecar = () => podObject(pod).status.initContainerStatuses[0];
+    const before = sidecar();
+    const id = `apps/${pod.name}:c1:${before.containerID.replace('containerd://', '').slice(0, 12)}`;
+    const statusOf = () => runtime.list(plane).find((each) => each.id === id).status;
+    const { ca } = pod.run.files;
+    Object.assign(pod.run.files, { ca: `${ca}\n`, syncedAt: site.world.clock.now() });
+
+    expect(statusOf()).toBe('CONTAINER_RUNNING');
+    runtime.stop(plane, id);
+    expect([statusOf(), sidecar()], 'the kubelet has yet to notice').toEqual(['CONTAINER_EXITED', before]);
+    await pass(5);
+    expect(pod.isReady).toBe(false);
+    runtime.stop(plane, id);
+    await pass(15);
+
+    expect([app.pods, pod.isReady, podObject(pod).status.containerStatuses[0].restartCount]).toEqual([[pod], true, 0]);
+    expect(sidecar()).toMatchObject({ restartCount: 1, lastState: { terminated: before.state.running } });
+    expect(sidecar().containerID).not.toBe(before.containerID);
+    expect(pod.run.clients.map((client) => client.ca.value)).toEqual([ca, `${ca}\n`]);
+  });
+
+  it('keeps an annotation that is patched onto a pod', async () => {
+    const { site, app, plane } = await running({});
+    const path = `/api/v1/namespaces/apps/pods/${app.pods[0].name}`;
+    const patch = { contentType: 'application/merge-patch+json', body: { metadata: { annotations: { a: 'b' } } } };
+    const serve = createApi(site);
+    serve(site.world, plane, { method: 'PATCH', path, query: {}, ...patch });
+
+    expect(serve(site.world, plane, { method: 'GET', path, query: {} }).body.metadata.annotations).toEqual({ a: 'b' });
+  });
+
   it('holds the only replica under maxUnavailable while it is unready, and evicts nothing in a dry run', async () => {
     const budget = { maxUnavailable: 1 };
     const { site, evict } = await running({ budget, past: 'sick-replica' }, { name: 'birch', budget });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { storeConfiguration } from '../../../internal/simulator/index.ts';
+import { answer, storeConfiguration } from '../../../internal/simulator/index.ts';
+import { signToken } from '../../../pkg/pki/index.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { exited } from './cli-cluster.ts';
 
@@ -56,4 +57,16 @@ it('exits with 11 if a budget would block the reboot of a repair', async () => {
 
   expect(exited(await run('config apply --dry-run'), 'check-failed')).toMatch(/would start, and then block.*web/s);
   exited(await run('config apply --dry-run --skip-reboots'));
+});
+
+it('exits with 11 if a token Secret would keep the old service-account key', async () => {
+  const { run, world } = await aCaCluster(1);
+  const stringData = { token: signToken({}, world.bundle.serviceAccount).expose() };
+  const body = { metadata: { name: 'ci' }, type: 'kubernetes.io/service-account-token', stringData };
+  answer(world, world.planes()[0], { method: 'POST', path: '/api/v1/namespaces/default/secrets', query: {}, body });
+  const line = 'cluster rotate --only service-account --dry-run';
+
+  expect(exited(await run(line), 'check-failed')).toMatch(/would start, and then block.*default\/ci/s);
+  exited(await run(`${line} --old-tokens invalidate`));
+  exited(await run(`${line} --compromised`));
 });

@@ -1,10 +1,10 @@
-import { MAX_NAMED_WORKLOADS } from '../../../../api/v1alpha1/index.ts';
 import { type Context, timestamp } from '../../context.ts';
 import { type Decision, updateStatus } from '../../decision.ts';
 import { unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
-import { type LeftWorkloads, leftWorkloads } from '../../workloads/left.ts';
+import type { LeftWorkloads } from '../../workloads/left.ts';
 import { shownName } from '../../workloads/names.ts';
+import { listedWorkloads } from '../../workloads/switch-hold.ts';
 import { rootCaFinalAt } from './root-ca-bundle.ts';
 
 /** Records in the status which workloads have not restarted with the new Kubernetes CA. */
@@ -13,7 +13,7 @@ export function workloadsListed(context: Context): Decision | undefined {
   if (reading === undefined) return undefined;
   if (!reading.known) return unreadable(context, 'pods', reading);
   const { operation } = context.observation;
-  const staleWorkloads = leftWorkloads(operation.spec, reading.value, MAX_NAMED_WORKLOADS);
+  const staleWorkloads = listedWorkloads(operation, reading.value);
   const { total, owners } = staleWorkloads;
   const { staleWorkloads: before = { total: 0, owners: [] }, stalePodCutoff: cutoff } = context.status;
   // After a leak the CA changes a second time, and the same workloads may be stale again with newer pods.
@@ -31,6 +31,6 @@ export function workloadsListed(context: Context): Decision | undefined {
 }
 
 /** Leaves out the reasons, which quote the cluster and may differ at every reading. */
-function identityOf({ total, owners, details = [] }: LeftWorkloads): string {
-  return [total, owners, details.map(({ owner, procedure }) => [owner, procedure])].join();
+function identityOf({ total, owners, details = [], awaited, released }: LeftWorkloads): string {
+  return [total, owners, details.map(({ owner, procedure }) => [owner, procedure]), awaited, released].join(';');
 }

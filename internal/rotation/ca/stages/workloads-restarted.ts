@@ -1,12 +1,13 @@
-import { restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
+import { type Remedies, restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
 import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
-import { forHeldWorkloads } from '../../remedies/workloads.ts';
+import { forAwaitedWorkloads, forHeldWorkloads } from '../../remedies/workloads.ts';
 import type { StaleWorkload } from '../../workloads/model.ts';
 import { shownName } from '../../workloads/names.ts';
 import { heldText, isUrgent, restartStale } from '../../workloads/restart.ts';
+import { holdingSwitch } from '../../workloads/switch-hold.ts';
 import { bundleInUse, rootCaFinalAt } from './root-ca-bundle.ts';
 import { workloadsListed } from './workloads-listed.ts';
 
@@ -25,7 +26,10 @@ export function workloadsRestarted(context: Context): Decision | undefined {
     return waitFor({ reason: 'RestartingWorkloads', message: 'listing pods that started with the old root CA' });
   if (!reading.known) return unreadable(context, 'pods', reading);
   if (policy === 'Wait')
-    return workloadsListed(context) ?? awaitOwners(reading.value.filter(({ isSkipped }) => !isSkipped));
+    return (
+      workloadsListed(context) ??
+      awaitOwners(reading.value.filter(({ isSkipped, isOwnPod }) => !isSkipped && !isOwnPod))
+    );
   const reason = 'RestartingWorkloads';
   const { decision, held: all } = restartStale(context, {
     stale: reading.value,
@@ -34,7 +38,8 @@ export function workloadsRestarted(context: Context): Decision | undefined {
     symptom: 'started with the old root CA',
   });
   const held = all.filter(({ system }) => system !== undefined || !isUrgent(context.observation.operation));
-  if (decision !== undefined || held.length === 0) return decision;
+  if (decision !== undefined) return decision;
+  if (held.length === 0) return switchHeld(context, reading.value);
   const failing = held.filter(({ stalled }) => stalled !== undefined);
   const refused = held.filter(({ stalled }) => stalled === undefined);
   const message = [
@@ -47,8 +52,14 @@ export function workloadsRestarted(context: Context): Decision | undefined {
   return workloadsListed(context) ?? blockedBy({ reason, message, remedies: forHeldWorkloads(context, held) });
 }
 
-function awaitOwners(stale: readonly StaleWorkload[]): Decision | undefined {
+/** The owner gets the list at the hand-off, so the wait comes after it. */
+function switchHeld(context: Context, stale: readonly StaleWorkload[]): Decision | undefined {
+  const awaited = context.stage === 'AwaitingCredentials' ? holdingSwitch(context.observation.operation, stale) : [];
+  return awaited.length === 0 ? undefined : awaitOwners(awaited, forAwaitedWorkloads(context, awaited));
+}
+
+function awaitOwners(stale: readonly StaleWorkload[], remedies?: Remedies): Decision | undefined {
   if (stale.length === 0) return undefined;
   const message = `waiting for their owners to restart ${someNames(stale.map(({ owner }) => shownName(owner)))}`;
-  return blockedBy({ reason: 'AwaitingWorkloadRestarts', message });
+  return blockedBy({ reason: 'AwaitingWorkloadRestarts', message, ...(remedies && { remedies }) });
 }

@@ -1,4 +1,4 @@
-import type { OperationStatus, WorkloadRow } from '../../../../api/v1alpha1/index.ts';
+import { type OperationStatus, SKIP_RESTART_ANNOTATION, type WorkloadRow } from '../../../../api/v1alpha1/index.ts';
 import {
   type App,
   isOrdered,
@@ -88,6 +88,12 @@ export const rowOf = ({ rows }: Status, app: App): WorkloadRow | undefined =>
 
 /** The owner names a workload only to skip it. */
 export const isSkipped = ({ typed }: Scene, app: App): boolean => names(typed.join(' '), app);
+
+/** Whether a workload, or each of its pods, has the skip annotation. */
+export function isAnnotated(app: App): boolean {
+  const has = ({ annotations }: App | Pod): boolean => SKIP_RESTART_ANNOTATION in annotations;
+  return has(app) || (app.pods.length > 0 && app.pods.every(has));
+}
 
 /** A leak response has rules of its own. */
 export const isLeakResponse = ({ typed }: Scene): boolean => typed.includes('--compromised');

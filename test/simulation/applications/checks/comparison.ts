@@ -78,7 +78,7 @@ export function noWorseThanScript(scene: Scene, fail: Fail): Comparison {
       if (cause !== 'reboot' && !world.find(node)?.node.unschedulable && !scene.typed.includes('etcd')) state = 'apart';
     },
     helped(block) {
-      const isOfReboots = !['RestartingWorkloads', 'OldTokensInUse'].includes(block.reason);
+      const isOfReboots = !['RestartingWorkloads', 'AwaitingWorkloadRestarts', 'OldTokensInUse'].includes(block.reason);
       if (state === 'rotating' && isOfReboots && !isAnnounced(block)) needless = block.message;
       state = 'apart';
     },

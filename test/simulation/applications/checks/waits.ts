@@ -4,6 +4,7 @@ import {
   isHung,
   isServing,
   isStarting,
+  NAMESPACE,
   type Pod,
   servingCount,
   usesStaleToken,
@@ -15,6 +16,7 @@ import {
   type Check,
   type Fail,
   holdsMajority,
+  isAnnotated,
   isOutOfAttempts,
   isSkipped,
   names,
@@ -25,14 +27,17 @@ import {
   wouldNotReturn,
 } from './check.ts';
 
+/** For how long after a change of `ca.crt` a pod that starts may count as old. */
+const REWRITE_MS = 120_000;
+
 /** How old the block that the owner reads may be. */
 const STALE_MS = 60_000;
 
 /**
  * W4: a block names its cause. That is a node which is off, has the owner's cordon, or whose last attempt was
  * interrupted. Or it is a workload that has become worse or lacks room, whose restart cannot finish, whose pods on that
- * node must not stop, or whose pod needs longer to start or stop than a drain waits. An advised skip names no other
- * workload, and leads on. No drain begins that a budget rules out.
+ * node must not stop, or whose pod needs longer to start or stop than a drain waits. Or it has old pods that only its
+ * owner can restart. An advised skip names no other workload, and leads on. No drain begins that a budget rules out.
  */
 export function waitsEnd(scene: Scene, fail: Fail): Check {
   const { world, apps } = scene;
@@ -43,6 +48,18 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
 
   /** When each application last had a pod that had been starting or stopping for longer than a drain waits. */
   const slowAt = new Map<App, number>();
+
+  const rootCa = (): string | undefined => world.kubernetes.rootCas.get(NAMESPACE);
+  let published = { text: rootCa(), at: 0 };
+
+  function awaitsOwner(app: App): boolean {
+    const { kind, strategy, isCsiPlugin } = app.spec;
+    const isOld = ({ createdAt }: Pod): boolean => createdAt <= published.at + REWRITE_MS;
+    const isHeld =
+      app.webhook || soundCount(app) < app.replicas || world.machines().some(({ name }) => holds(app, name));
+    const isOwners = kind === 'Database' || strategy === 'OnDelete' || isCsiPlugin || isHeld;
+    return isOwners && app.pods.some(isOld) && !isAnnotated(app);
+  }
 
   function isSlow(pod: Pod): boolean {
     const { admittedAt, deletedAt, stopsAt } = pod;
@@ -66,6 +83,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
   }
 
   function isCause(app: App, { reason, message }: Block): boolean {
+    if (reason === 'AwaitingWorkloadRestarts') return awaitsOwner(app);
     if (soundCount(app) < soundBefore.get(app) || world.clock.now() - slowAt.get(app) <= STALE_MS) return true;
     if (lacksRoom(scene, app)) return true;
     const isKeptOut = (node: string): boolean =>
@@ -111,6 +129,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
 
   return {
     tick() {
+      if (published.text !== rootCa()) published = { text: rootCa(), at: world.clock.now() };
       for (const app of apps) follow(app);
       for (const machine of world.planes()) {
         const { name, isRebooting } = machine;

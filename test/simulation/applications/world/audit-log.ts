@@ -5,6 +5,7 @@ export interface Audited {
   readonly userAgent: string;
   readonly user: object;
   readonly sourceIPs: readonly string[];
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly auditID?: string;
   readonly responseStatus?: { readonly code: number };
 }

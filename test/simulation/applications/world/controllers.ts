@@ -39,6 +39,7 @@ export function create(app: App, revision: number, now: number, slot?: string): 
     annotations: app.revisions[revision].annotations,
     nominated: app.spec.startsOn?.[app.created - 1],
     restarts: 0,
+    stops: [],
     isReady: false,
     readyChangedAt: now,
     isBroken: app.breaks(slot),

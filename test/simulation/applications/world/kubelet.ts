@@ -1,11 +1,13 @@
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
 import { readMachineConfig } from '../../../../pkg/machineconfig/index.ts';
+import { backOffMs, restartStopped } from './containers.ts';
 import {
   type Files,
   graceOf,
   isServing,
   isSick,
+  lacksContainer,
   NAMESPACE,
   type Pod,
   type Run,
@@ -26,9 +28,8 @@ const STOP_SECONDS = 4;
 /** How long a pod tolerates an unreachable node by default. */
 const TOLERATION_MS = 300_000;
 
-/** How long the containers of a crash loop run, and the longest pause before the kubelet starts them again. */
+/** How long the containers of a crash loop run. */
 const CRASH_MS = 20_000;
-export const BACK_OFF_MS = 300_000;
 
 const signerIn = once((config) => readMachineConfig(config, 'a config').serviceAccount?.issuer);
 
@@ -131,16 +132,21 @@ function runContainers(site: Site, pod: Pod, machine: SimMachine, run: Run): voi
     Object.assign(run, { startedAt: now, restartsAt: undefined, clients: startClients(site, app, run.files, now) });
     pod.restarts += 1;
   }
+  if (machine.kubelet.isRunning) restartStopped(site, pod, run);
   const isLooping = pod.isBroken && app.spec.past === 'crash-loop';
   if (isLooping && run.restartsAt === undefined && now - run.startedAt >= CRASH_MS) crash(pod, run, now);
   for (const client of run.clients) runClient(site, pod, client, run.files);
-  setReady(site, pod, run.restartsAt === undefined && (isLooping || passesProbe(pod, run, now)));
+  const isMissed = pod.stops.some(({ isNoticed, restartedAt }) => isNoticed && restartedAt === undefined);
+  if (isMissed) setReady(site, pod, false);
+  else if (!lacksContainer(pod))
+    setReady(site, pod, run.restartsAt === undefined && (isLooping || passesProbe(pod, run, now)));
 }
 
 function passesProbe(pod: Pod, run: Run, now: number): boolean {
   const { app } = pod;
   const { startSeconds, initSeconds = 0 } = app.spec;
-  const hasHadTime = now - run.startedAt >= (startSeconds - initSeconds) * 1_000;
+  const startedAt = Math.max(run.startedAt, ...pod.stops.map(({ restartedAt }) => restartedAt));
+  const hasHadTime = now - startedAt >= (startSeconds - initSeconds) * 1_000;
   run.isWarm ||= hasHadTime && (!app.needed || servingCount(app.needed) > 0);
   const works = run.isWarm && !isSick(pod);
   if (works) app.leader ??= pod;
@@ -152,7 +158,7 @@ function crash({ restarts }: Pod, run: Run, now: number): void {
   for (const client of run.clients) disconnect(client);
   run.clients = [];
   run.crash = { startedAt: run.startedAt, at: now };
-  run.restartsAt = now + Math.min(10_000 * 2 ** restarts, BACK_OFF_MS);
+  run.restartsAt = now + backOffMs(restarts);
 }
 
 /** The API server that the kubelet can use now. */

@@ -36,7 +36,15 @@ export interface AppSpec {
   readonly detachSeconds?: number;
   /** The clients of each container. */
   readonly containers: readonly (readonly ClientSpec[])[];
+  /** How many of those containers, counted from the last, are init containers with `restartPolicy: Always`. */
+  readonly sidecars?: number;
+  /** The name of an emptyDir that each pod mounts, in place of any claim. `db` holds a database, and `cache` nothing. */
+  readonly emptyDir?: 'db' | 'cache';
   readonly hasRole?: boolean;
+  /** Whether a DaemonSet mounts the kubelet's directory of CSI plugins. */
+  readonly isCsiPlugin?: boolean;
+  /** Whether its pods have Vault's label. */
+  readonly isVault?: boolean;
   readonly onControlPlanes?: boolean;
   /**
    * - `apart`: at most one pod on a node.
@@ -128,6 +136,18 @@ export interface Run {
   restartsAt?: number;
 }
 
+/** A container that was stopped through Talos. Its pod stays, with its volumes. */
+export interface Stop {
+  readonly container: number;
+  readonly startedAt: number;
+  readonly at: number;
+  /** When a running kubelet will start it again. */
+  readonly dueAt: number;
+  /** Whether the pod's status shows it. */
+  isNoticed?: boolean;
+  restartedAt?: number;
+}
+
 export interface Pod {
   readonly app: App;
   readonly name: string;
@@ -150,7 +170,9 @@ export interface Pod {
   /** When its kubelet first started its other containers. Until then its phase is Pending. */
   startedAt?: number;
   run?: Run;
+  /** How often all its containers have started again together. */
   restarts: number;
+  readonly stops: Stop[];
   isReady: boolean;
   readyChangedAt: number;
   /** Whether it stays unready, or keeps crashing, until its owner fixes it. */
@@ -194,7 +216,15 @@ export interface App {
   created: number;
 }
 
-export type StopCause = 'eviction' | 'deletion' | 'rollout' | 'reboot' | 'owner' | 'power loss' | 'preemption';
+export type StopCause =
+  | 'eviction'
+  | 'deletion'
+  | 'rollout'
+  | 'reboot'
+  | 'owner'
+  | 'power loss'
+  | 'preemption'
+  | 'restart in place';
 
 export interface RoomSpec {
   /** How many GiB the applications' namespace may request. */
@@ -239,8 +269,11 @@ export const isHung = ({ slot, stopsAt }: Pod): boolean => stopsAt === Infinity 
 
 export const readyCount = ({ pods }: App): number => pods.filter(({ isReady }) => isReady).length;
 
+export const lacksContainer = ({ stops }: Pod): boolean => stops.some(({ restartedAt }) => restartedAt === undefined);
+
 /** Whether a pod is of use. One in a crash loop is not, from its first crash on, even while it is ready. */
-export const isServing = ({ isReady, isBroken, restarts }: Pod): boolean => isReady && !(isBroken && restarts > 0);
+export const isServing = (pod: Pod): boolean =>
+  pod.isReady && !(pod.isBroken && pod.restarts > 0) && !lacksContainer(pod);
 
 export const servingCount = ({ pods }: App): number => pods.filter(isServing).length;
 

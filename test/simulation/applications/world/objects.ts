@@ -1,6 +1,7 @@
 // The Kubernetes objects of an application.
 import { WORLD_START } from '../../../../internal/simulator/index.ts';
 import { type NodeObject, toMicroTime, toTime } from '../../../../pkg/kube/index.ts';
+import { containerIdOf, lastStopOf, restartCountOf, startOf } from './containers.ts';
 import {
   type App,
   desiredHealthy,
@@ -14,7 +15,6 @@ import {
   readyCount,
   type Site,
 } from './model.ts';
-import { SIDECAR_MS } from './programs.ts';
 import { allocatable, memoryOf, priorityOf, quotaUsed } from './room.ts';
 
 export const OPERATOR_GROUP = 'db.example.com';
@@ -35,6 +35,10 @@ const TOKEN_VOLUME = {
   },
 };
 
+const CSI_VOLUME = { name: 'plugins', hostPath: { path: '/var/lib/kubelet/csi-plugins' } };
+
+const labelsOf = ({ spec }: App) => ({ app: spec.name, ...(spec.isVault && { 'app.kubernetes.io/name': 'vault' }) });
+
 function metadataOf(name: string, more: object = {}) {
   return { name, namespace: NAMESPACE, uid: `uid-${name}`, resourceVersion: '1', creationTimestamp: CREATED, ...more };
 }
@@ -44,7 +48,14 @@ function ownedBy(kind: string, name: string) {
   return { ownerReferences: [{ apiVersion, kind, name, uid: `uid-${name}`, controller: true }] };
 }
 
-const hasClaims = ({ spec }: App): boolean => isStateful(spec) || spec.detachSeconds !== undefined;
+const hasClaims = ({ spec }: App): boolean => !spec.emptyDir && (isStateful(spec) || spec.detachSeconds !== undefined);
+
+/** Splits what each container has into that of the ordinary containers, and that of the native sidecars. */
+function byKind<T>({ spec }: App, each: (index: number) => T): [T[], T[]] {
+  const all = spec.containers.map((_, index) => each(index));
+  const count = all.length - (spec.sidecars ?? 0);
+  return [all.slice(0, count), all.slice(count)];
+}
 
 const selectorOf = ({ spec }: App) => ({ matchLabels: { app: spec.name } });
 
@@ -52,21 +63,28 @@ const requesting = (size: number) =>
   size > 0 && { resources: { requests: { memory: Number.isInteger(size) ? `${size}Gi` : `${size * 1_024}Mi` } } };
 
 function podSpecOf(app: App) {
-  const { name, containers, onControlPlanes, placement, past, initSeconds, priority } = app.spec;
+  const { name, containers, onControlPlanes, placement, past, initSeconds, priority, emptyDir } = app.spec;
   const share = requesting(memoryOf(app.spec) / containers.length);
   const apart = [{ labelSelector: selectorOf(app), topologyKey: HOSTNAME }];
+  const [ordinary, sidecars] = byKind(app, (index) => ({
+    name: `c${index}`,
+    image: `example.com/${name}-${index}:1`,
+    ...share,
+    ...(past !== 'crash-loop' && { readinessProbe: { httpGet: { port: 8_080 + index } } }),
+    volumeMounts: emptyDir && index === 0 ? [{ name: emptyDir, mountPath: `/${emptyDir}` }] : [],
+  }));
+  const initContainers = [
+    ...(initSeconds ? [{ name: 'init', image: `example.com/${name}-init:1`, ...share, volumeMounts: [] }] : []),
+    ...sidecars.map((each) => ({ ...each, restartPolicy: 'Always' })),
+  ];
   return {
     serviceAccountName: name,
     ...(priority && { priorityClassName: `priority-${priority}` }),
     restartPolicy: 'Always',
     terminationGracePeriodSeconds: graceOf(app),
-    ...(initSeconds && { initContainers: [{ name: 'init', image: `example.com/${name}-init:1`, ...share }] }),
-    containers: containers.map((_, index) => ({
-      name: `c${index}`,
-      image: `example.com/${name}-${index}:1`,
-      ...share,
-      ...(past !== 'crash-loop' && { readinessProbe: { httpGet: { port: 8_080 + index } } }),
-    })),
+    ...(initContainers.length > 0 && { initContainers }),
+    containers: ordinary,
+    volumes: emptyDir ? [{ name: emptyDir, emptyDir: {} }] : [],
     ...(onControlPlanes && { nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } }),
     ...(placement === 'pinned' && { nodeSelector: { [HOSTNAME]: PINNED_NODE } }),
     ...(placement === 'apart' && {
@@ -85,7 +103,11 @@ function deletionOf({ app, deletedAt, node, end }: Pod) {
 
 function templateOf(app: App, revision: number) {
   const { annotations } = app.revisions[revision];
-  return { metadata: { labels: { app: app.spec.name }, annotations, ...finalizersOf(app) }, spec: podSpecOf(app) };
+  return { metadata: { labels: labelsOf(app), annotations, ...finalizersOf(app) }, spec: podSpecOf(app) };
+}
+
+function withToken(container: { readonly volumeMounts: readonly object[] }) {
+  return { ...container, volumeMounts: [TOKEN_MOUNT, ...container.volumeMounts] };
 }
 
 export function podObject(pod: Pod) {
@@ -99,7 +121,7 @@ export function podObject(pod: Pod) {
       uid,
       annotations,
       creationTimestamp: toTime(pod.createdAt),
-      labels: { app: app.spec.name, [isOfSet ? 'pod-template-hash' : 'controller-revision-hash']: `r${revision}` },
+      labels: { ...labelsOf(app), [isOfSet ? 'pod-template-hash' : 'controller-revision-hash']: `r${revision}` },
       ...(isOfSet ? ownedBy('ReplicaSet', `${app.spec.name}-r${revision}`) : ownedBy(app.spec.kind, app.spec.name)),
       ...(deletedAt !== undefined && deletionOf(pod)),
       ...finalizersOf(app),
@@ -109,15 +131,16 @@ export function podObject(pod: Pod) {
       priority: priorityOf(app),
       preemptionPolicy: 'PreemptLowerPriority',
       ...(pod.node !== undefined && { nodeName: pod.node }),
-      containers: spec.containers.map((each) => ({ ...each, volumeMounts: [TOKEN_MOUNT] })),
-      volumes: [TOKEN_VOLUME, ...claims],
+      ...(spec.initContainers && { initContainers: spec.initContainers.map(withToken) }),
+      containers: spec.containers.map(withToken),
+      volumes: [TOKEN_VOLUME, ...(app.spec.isCsiPlugin ? [CSI_VOLUME] : []), ...claims, ...spec.volumes],
     },
     status: podStatus(pod),
   };
 }
 
 function podStatus(pod: Pod) {
-  const { app, node, startedAt, admittedAt = startedAt, isReady, readyChangedAt, restarts, run, end } = pod;
+  const { app, node, startedAt, admittedAt = startedAt, isReady, readyChangedAt, end } = pod;
   const lastTransitionTime = toTime(readyChangedAt);
   if (node === undefined) {
     const { whyPending: message, nominated } = pod;
@@ -127,6 +150,8 @@ function podStatus(pod: Pod) {
     return { phase: 'Pending', conditions, ...(nominated && { nominatedNodeName: nominated }) };
   }
   const ready = { status: isReady ? 'True' : 'False', lastTransitionTime };
+  const [containerStatuses, sidecars] = byKind(app, (index) => containerStatus(pod, index));
+  const initContainerStatuses = [...(app.spec.initSeconds ? [initStatus(pod)] : []), ...sidecars];
   return {
     phase: end?.phase ?? (startedAt === undefined ? 'Pending' : 'Running'),
     ...(end && pod.deletedAt === undefined && { reason: 'Terminated' }),
@@ -137,14 +162,24 @@ function podStatus(pod: Pod) {
       { type: 'PodScheduled', status: 'True', lastTransitionTime: toTime(admittedAt ?? pod.createdAt) },
       ...(pod.isPreempted ? [{ ...PREEMPTED, lastTransitionTime: toTime(pod.deletedAt) }] : []),
     ],
-    ...(app.spec.initSeconds && { initContainerStatuses: [initStatus(pod)] }),
-    containerStatuses: app.spec.containers.map((_, index) => ({
-      name: `c${index}`,
-      ready: isReady,
-      restartCount: restarts,
-      state: containerState(pod, index),
-      ...(run?.crash && { lastState: terminated(1, run.crash.startedAt, run.crash.at) }),
-    })),
+    ...(initContainerStatuses.length > 0 && { initContainerStatuses }),
+    containerStatuses,
+  };
+}
+
+function containerStatus(pod: Pod, index: number) {
+  const { run, startedAt, isReady, stops } = pod;
+  const stop = stops.findLast(({ container, restartedAt }) => container === index && restartedAt !== undefined);
+  const last = [run?.crash, stop].filter(Boolean).sort((a, b) => b.at - a.at)[0];
+  const state = containerState(pod, index);
+  return {
+    name: `c${index}`,
+    ready: isReady,
+    started: 'running' in state,
+    restartCount: restartCountOf(pod, index),
+    ...(startedAt !== undefined && { containerID: `containerd://${containerIdOf(pod, index)}` }),
+    state,
+    ...(last && { lastState: terminated(last === stop ? 0 : 1, last.startedAt, last.at) }),
   };
 }
 
@@ -158,13 +193,15 @@ function initStatus({ initAt, startedAt, app }: Pod) {
   };
 }
 
-function containerState({ app, startedAt, run, end }: Pod, index: number) {
+function containerState(pod: Pod, index: number) {
+  const { app, startedAt, run, end } = pod;
+  const stop = lastStopOf(pod, index);
   if (run?.restartsAt !== undefined) return { waiting: { reason: 'CrashLoopBackOff' } };
-  if (run) return { running: { startedAt: toTime(run.startedAt + index * SIDECAR_MS) } };
+  if (stop?.isNoticed && stop.restartedAt === undefined) return terminated(0, stop.startedAt, stop.at);
   if (startedAt === undefined)
     return { waiting: { reason: app.spec.initSeconds ? 'PodInitializing' : 'ContainerCreating' } };
-  // It is still stopping, or its kubelet cannot report.
-  if (end === undefined) return { running: { startedAt: toTime(startedAt + index * SIDECAR_MS) } };
+  // It may also be stopping, or its kubelet cannot report.
+  if (end === undefined) return { running: { startedAt: toTime(startOf(pod, index)) } };
   return terminated(end.phase === 'Failed' ? 143 : 0, startedAt, end.at);
 }
 
@@ -195,7 +232,7 @@ export function workloadObject(app: App) {
       ...(spec.kind !== 'DaemonSet' && { replicas }),
       ...(spec.kind === 'StatefulSet' && {
         podManagementPolicy: isOrdered(spec) ? 'OrderedReady' : 'Parallel',
-        volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+        ...(hasClaims(app) && { volumeClaimTemplates: [{ metadata: { name: 'data' } }] }),
       }),
       [spec.kind === 'Deployment' ? 'strategy' : 'updateStrategy']: { type: spec.strategy ?? 'RollingUpdate' },
       selector: selectorOf(app),

@@ -1,4 +1,4 @@
-import { isApiServerReady, type SimMachine, servingIssuer } from '../../../../internal/simulator/index.ts';
+import { isApiServerReady, type SimMachine, servingIssuer, type World } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
 import { parseCertificates } from '../../../../pkg/pki/index.ts';
 import type { Audited } from './audit-log.ts';
@@ -114,6 +114,11 @@ function trusts({ connection, ca }: Client, plane: SimMachine): boolean {
   return connection?.node === plane.name || printsIn(ca.value).includes(servingIssuer(plane));
 }
 
+/** Whether a client trusts the certificate of no API server. */
+export function distrustsApi(world: World, client: Client): boolean {
+  return !world.planes().some((plane) => trusts(client, plane));
+}
+
 function accepts({ plane }: SimMachine, { signer }: Token): boolean {
   const keys = plane?.apiServer.tokenKeys;
   return keys?.issuer === signer || keys?.accepted.some((key) => key === signer) === true;
@@ -138,14 +143,15 @@ function call({ world, log, staleUses }: Site, pod: Pod, client: Client): boolea
   if (!trusts(client, server)) return false;
   client.connection = { node: server.name, instance: server.plane?.apiServer.instance ?? 0 };
   const now = world.clock.now();
-  const request = requestOf(pod, client);
   if (!accepts(server, client.token.value)) {
-    log.write(server.name, { ...request, user: {}, responseStatus: { code: 401 } }, 'ResponseStarted');
+    log.write(server.name, { ...requestOf(pod, client), user: {}, responseStatus: { code: 401 } }, 'ResponseStarted');
     return false;
   }
+  const staleMs = now - client.token.value.issuedAt - STALE_MS;
+  client.isStale = staleMs > 0;
+  const request = { ...requestOf(pod, client), ...(client.isStale && staleAnnotation(pod, staleMs)) };
   if (client.spec.calls !== 'watch' || client.accepted.length === 0) log.write(server.name, request);
   client.accepted.push(now);
-  client.isStale = now - client.token.value.issuedAt > STALE_MS;
   if (client.isStale) staleUses.set(processOf(server), (staleUses.get(processOf(server)) ?? 0) + 1);
   if (client.spec.calls !== 'watch') return true;
   const auditID = `${pod.uid}-${client.container}-${now}`;
@@ -158,6 +164,11 @@ function call({ world, log, staleUses }: Site, pod: Pod, client: Client): boolea
       log.write(server.name, watch, 'ResponseComplete', now);
   };
   return true;
+}
+
+function staleAnnotation({ app }: Pod, staleMs: number): Pick<Audited, 'annotations'> {
+  const text = `subject: system:serviceaccount:${NAMESPACE}:${app.spec.name}, seconds after warning threshold: ${Math.floor(staleMs / 1_000)}`;
+  return { annotations: { 'authentication.k8s.io/stale-token': text } };
 }
 
 function requestOf({ app, name, uid }: Pod, { container, token, spec }: Client): Audited {

@@ -1,8 +1,10 @@
 import { isListening, type Mint, type World } from '../../../../internal/simulator/index.ts';
+import { POD_CONTAINERS } from '../../ports/pod-containers.ts';
 import { type Audited, createAuditLog } from './audit-log.ts';
 import { autoscale } from './autoscaler.ts';
+import { BACK_OFF_MS, createPodContainers } from './containers.ts';
 import { control, create } from './controllers.ts';
-import { BACK_OFF_MS, RENEWAL_MS, runPod, start } from './kubelet.ts';
+import { RENEWAL_MS, runPod, start } from './kubelet.ts';
 import {
   type App,
   type AppSpec,
@@ -65,6 +67,7 @@ export async function createSite(
     renewedAt: clock.now(),
     tell: () => undefined,
   };
+  POD_CONTAINERS.set(world, createPodContainers(site));
   for (const spec of specs) addApp(site, spec);
   tick(site, 0);
   await clock.run(clock.sleep(HISTORY_MS));

@@ -1,0 +1,164 @@
+import { type PodObject, rolloutState, type WorkloadPod, wantedPods } from '../../../pkg/kube/index.ts';
+import {
+  isMarkFor,
+  REWRITTEN_WITHIN_MS,
+  runningContainers,
+  type StopMark,
+  stopMarkOf,
+  unstopped,
+} from '../../../pkg/kube/workloads/stopped-containers.ts';
+import { podsOfWorkload, workloadPodOf } from '../../../pkg/kube/workloads/workloads.ts';
+import { heldBefore, nextToEvict, whyMissing, whyNotEvicted, whyUnstable } from './evictions.ts';
+import { isOwnPod } from './own-pod.ts';
+import type { RestartRequest } from './requests.ts';
+import { failedPods, mayHaveStalled, stuckPods, troubleText, whyStalled } from './stalls.ts';
+import { standbysOf } from './standbys.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
+
+// A pod that keeps its database in an emptyDir must stay, so Talos stops its containers and the kubelet starts them
+// again. The marks on the pods hold the whole progress. Nothing here ever asks for a rollout or an eviction.
+
+/** What a restart in place is for. */
+export interface InPlace {
+  readonly change: StopMark['change'];
+  /** Whether the pod with this UID may lack the change. */
+  readonly isStale: (uid: string) => boolean;
+  /** For a new key: whether that pod's token file has been renewed. */
+  readonly isRenewed?: ((uid: string) => boolean) | undefined;
+  /** Nodes whose pods do not count. */
+  readonly excluded?: readonly string[] | undefined;
+}
+
+interface Pod extends WorkloadPod {
+  readonly object: PodObject;
+  /** Set if Ichor has marked it for this change. */
+  readonly mark: StopMark | undefined;
+  /** The running containers that may lack the change. */
+  readonly old: readonly (string | undefined)[];
+}
+
+/** After this many failed attempts at one pod, the workload is left to its owner. */
+const MAX_FAILURES = 3;
+const RETRY_MS = 15_000;
+
+/** The next step of a restart in place. Without `request`, this process has not taken one. */
+export async function inPlaceStep(
+  subject: Subject,
+  how: InPlace,
+  request?: RestartRequest,
+): Promise<EvictionProgress | 'replaced'> {
+  const pods = await listPods(subject, how);
+  const unfinished = afterLastStop(subject, pods, request);
+  if (unfinished !== undefined) return unfinished;
+  const old = pods.filter((pod) => pod.old.length > 0 && pod.trouble?.kind !== 'terminating');
+  // A container that is between two crashes will start with whatever token its file has.
+  const unrenewed = pods.find(({ uid, mark }) => how.isStale(uid) && !mark && how.isRenewed?.(uid) === false);
+  const notRenewed = unrenewed && { heldBy: `the token of its pod ${unrenewed.name} has not been renewed` };
+  const due = old.filter(({ uid, mark }) => mark ?? how.isRenewed?.(uid) !== false);
+  const standbys = standbysOf(subject, pods.map(asSettled));
+  const isStandby = (pod: Pod): boolean => standbys.some(({ uid }) => uid === pod.uid);
+  const next = due.find(({ mark }) => mark) ?? due.find(isStandby) ?? nextToEvict(due);
+  if (next === undefined) return notRenewed ?? 'replaced';
+  if (standbys.length > 0 && !next.mark && !isStandby(next) && standbysOf(subject, pods).length === 0) {
+    const since = Math.max(subject.changedAt, ...pods.map(({ mark }) => mark?.at ?? 0));
+    return { restart: { message: 'its leader restarts once its standbys have had time to start', since } };
+  }
+  return (
+    (standbys.length > 0 ? undefined : await whyNotNow(subject, how, pods)) ??
+    whyEarly(subject, how) ??
+    stepFor(subject, how, next, pods.filter(({ isReady }) => isReady).length)
+  );
+}
+
+/** A standby that Ichor has restarted looks unstable for a while, so this gives it the time that it has yet to run. */
+function asSettled(pod: Pod): Pod {
+  const isRestarted = pod.mark !== undefined || (stopMarkOf(pod.object) !== undefined && pod.idleSince !== undefined);
+  return isRestarted && pod.trouble?.kind === 'unready' ? { ...pod, idleSince: -Infinity } : pod;
+}
+
+async function listPods({ client, name, object, changedAt, ownPod }: Subject, how: InPlace): Promise<Pod[]> {
+  const pods = await podsOfWorkload(client, name, object, (pod): Pod => {
+    const found = stopMarkOf(pod);
+    const mark = isMarkFor(found, how.change, changedAt) ? found : undefined;
+    const all =
+      how.isStale(pod.metadata.uid) && !isOwnPod(ownPod, pod.metadata)
+        ? runningContainers(pod).map(({ id }) => id)
+        : [];
+    return { ...workloadPodOf(pod), object: pod, mark, old: mark ? unstopped(pod, mark) : all };
+  });
+  return pods.filter(({ node = '' }) => !how.excluded?.includes(node));
+}
+
+/** Waits until the containers that were stopped last are gone, and as many pods are ready as before. */
+function afterLastStop(
+  { name, object, now, operationNow }: Subject,
+  pods: readonly Pod[],
+  request: RestartRequest | undefined,
+): EvictionProgress | undefined {
+  const { failure, evictedAt } = request ?? {};
+  if (failure !== undefined && pods.some(({ uid, old }) => uid === failure.uid && old.length > 0)) {
+    if (failure.count >= MAX_FAILURES) return leftBecause(failure.text);
+    if (operationNow - failure.at < RETRY_MS) return { restart: { message: failure.text, since: failure.at } };
+  }
+  const last = pods.toSorted((a, b) => (a.mark?.at ?? 0) - (b.mark?.at ?? 0)).at(-1);
+  if (last?.mark === undefined) return undefined;
+  const since = Math.max(last.mark.at, evictedAt ?? 0);
+  // Another process may have been killed before it sent the stops. They name their containers, so a repeat is harmless.
+  if (last.old.length > 0)
+    return evictedAt !== undefined && evictedAt >= last.mark.at
+      ? { restart: { message: `its pod ${last.name} is stopping`, since } }
+      : undefined;
+  const ready = pods.filter(({ isReady }) => isReady).length;
+  const wanted = Math.min(last.mark.ready, wantedPods(name.kind, object));
+  if (ready >= wanted) return undefined;
+  const [failed] = mayHaveStalled(since, operationNow) ? failedPods([last], now) : [];
+  return failed
+    ? { heldBy: troubleText(failed), stalled: 'by-restart' }
+    : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
+}
+
+/** The same rules as before an eviction: the workload must be steady, or its stuck pods must not matter. */
+async function whyNotNow(
+  subject: Subject,
+  { excluded }: InPlace,
+  pods: readonly Pod[],
+): Promise<EvictionProgress | undefined> {
+  const { name, object, now } = subject;
+  const unstable = await whyUnstable(subject);
+  if (unstable !== undefined) return unstable;
+  const stuck = stuckPods(pods, now);
+  const starting = pods.find((pod) => !pod.isReady && !stuck.includes(pod));
+  if (starting !== undefined) return { restart: { message: troubleText(starting) } };
+  if (stuck.length > 0) return heldBefore(whyNotEvicted(subject, pods, stuck));
+  const rollout = rolloutState(name.kind, object);
+  // Once a restart has begun, the workload's status only lags behind its pods. With an excluded node, it may never be done.
+  if (rollout.done || excluded?.length || pods.some(({ mark }) => mark)) return undefined;
+  return (
+    heldBefore(whyStalled(object, pods, now) ?? whyMissing(subject, pods)) ?? { restart: { message: rollout.message } }
+  );
+}
+
+/** A container that starts before the kubelet has rewritten `ca.crt` reads the old file. A plan has no change yet. */
+function whyEarly({ changedAt, operationNow }: Subject, { change }: InPlace): EvictionProgress | undefined {
+  const leftMs = changedAt + REWRITTEN_WITHIN_MS - operationNow;
+  if (change !== 'ca' || leftMs <= 0 || leftMs === Infinity) return undefined;
+  return {
+    restart: { message: `in ${Math.ceil(leftMs / 1_000)} s, when its pods have the new ca.crt`, isEarly: true },
+  };
+}
+
+function stepFor({ operationNow }: Subject, { change }: InPlace, pod: Pod, ready: number): EvictionProgress {
+  const { name, uid, node, object } = pod;
+  const containers = pod.old.filter((id) => id !== undefined);
+  if (node === undefined || containers.length < pod.old.length)
+    return leftBecause(`its pod ${name} does not name its containers`);
+  const once = object.spec.containers?.find(({ restartPolicy = 'Always' }) => restartPolicy !== 'Always');
+  if (once !== undefined) return leftBecause(`the kubelet would not start its container ${once.name} again`);
+  const mark = { at: operationNow, change, containers, ready: Math.max(ready, pod.mark?.ready ?? 0) };
+  return { evict: { name, uid, inPlace: { node, mark, system: pod.system } } };
+}
+
+function leftBecause(cause: string): EvictionProgress {
+  const text = `its database is in an emptyDir, and ${cause}`;
+  return { heldBy: text, obstacle: text, procedure: 'in-place' };
+}
