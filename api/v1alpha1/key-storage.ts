@@ -1,10 +1,13 @@
 import { z } from 'zod';
+import { CLAUSES } from './clauses.ts';
 import { Timestamp } from './fields.ts';
 
 /** The reasons that concern etcd and its objects during a key rotation. */
 export const STORAGE_REASONS = {
   StorageUnsupported:
     'Ichor cannot verify objects outside the etcd that Talos runs, or cannot find them in it. Correct the API server flag that the message names, or do not encrypt that resource.',
+  AuditLogsSecrets:
+    'Put the rule {level: Metadata, resources: [{group: "", resources: [secrets]}]} first in the audit policy of every control plane, in KubeAuditPolicyConfig or cluster.apiServer.auditPolicy, and then start again.',
   ObjectUnreadable:
     'The API servers cannot read the objects that the message names, and one that restarts may never become ready. If a retired key opens them, run ichor etcd reencrypt. Otherwise fix the cause that the message gives.',
   ObjectChanged:
@@ -14,8 +17,7 @@ export const STORAGE_REASONS = {
   CompactingEtcd:
     'Old revisions are being removed from etcd. Without a direct route to port 2379, Ichor waits for the API servers to do that, which takes up to 12 minutes by default. If it does not finish, open that port or compact etcd yourself.',
   DefragmentingEtcd: 'The etcd members are being defragmented, one at a time.',
-  PurgeIncomplete:
-    'A new etcd snapshot still holds values that are unencrypted or under an old key. Find what writes the objects that the message names, and resume. To finish without the purge, resume with --no-purge-history or set spec.keyRotation.purgeHistory to false.',
+  PurgeIncomplete: `A new etcd snapshot still holds values that are unencrypted or under an old key. Find what writes the objects that the message names, and resume. To finish without the purge, ${CLAUSES.withoutPurge.cli} or set spec.keyRotation.purgeHistory to false.`,
 } as const satisfies Record<string, string>;
 
 /** The fields of a key rotation's spec that concern etcd. */

@@ -16,6 +16,8 @@ export type StoreErrorKind =
   | 'not-locked'
   /** What is stored is not what the caller expects; nothing was changed. */
   | 'conflict'
+  /** Git tracks the file, which must therefore get no plain key; nothing was changed. */
+  | 'tracked'
   /** A file or folder belongs to another user, or is a symbolic link. */
   | 'foreign'
   /** The object has a field or a value that this release does not know, so it must not change. */

@@ -21,6 +21,8 @@ export interface BundleDocument {
   readonly byPassphrase: boolean;
   /** The keys that open an encrypted file, as far as the file and the credentials name them. */
   readonly readers?: readonly string[] | undefined;
+  /** The config that `SOPS_CONFIG` names, for a SOPS file. */
+  readonly sopsConfig?: string | undefined;
   readonly bundle: SecretsBundle;
   /**
    * Returns the document with some secrets replaced. Every other byte is preserved.
@@ -73,6 +75,7 @@ export function documentOf(content: Content): BundleDocument {
     encryption: protection?.kind,
     byPassphrase: protection?.byPassphrase === true,
     readers: protection?.readers,
+    sopsConfig: protection?.sopsConfig,
     bundle,
     replace(replacements) {
       const edits = replacementEdits(place, bundle, replacements);

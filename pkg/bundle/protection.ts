@@ -7,6 +7,8 @@ export interface Protection {
   readonly byPassphrase: boolean;
   /** Who can open the file. See `namedReaders`. */
   readonly readers?: readonly string[];
+  /** The config that `SOPS_CONFIG` names, which the user's sops reads in place of a `.sops.yaml`. */
+  readonly sopsConfig?: string | undefined;
   /** Encrypts a new version of the opened file, in the same form and with the same rules. */
   reseal(plain: Uint8Array, path: string): Promise<Uint8Array>;
   /** Encrypts YAML documents so that the tool's own decryption gives YAML. `open` may change their formatting. */

@@ -147,6 +147,16 @@ export async function ownIgnorePatterns(directory: string): Promise<string[]> {
   return addedPatterns((await ruleFiles(directory)).local);
 }
 
+/** Of these patterns, the one that Ichor added last to the rules for `directory`. */
+export async function lastAddedPattern(directory: string, patterns: readonly string[]): Promise<string | undefined> {
+  const { shared, local } = await ruleFiles(directory);
+  const lastIn = ({ text }: RuleFile, prefix: string): string | undefined => {
+    const rules = rulesFor(prefix, patterns);
+    return patterns[rules.indexOf(text.split(/ *\r?\n/).findLast((line) => rules.includes(line)) ?? '')];
+  };
+  return (shared && lastIn(shared, shared.prefix)) ?? lastIn(local, '');
+}
+
 /** Whether the owner's `.gitignore` in `directory` has `pattern`, in the form in which Ichor appends it. */
 export async function isInOwnersFile(directory: string, pattern: string): Promise<boolean> {
   const { local } = await ruleFiles(directory);

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 
-const GIT_TIMEOUT_MS = 30_000;
+export const GIT_TIMEOUT_MS = 30_000;
 
 interface WorkTree {
   readonly top: string;
@@ -84,19 +84,8 @@ export async function isUntracked(directory: string, name: string): Promise<bool
   return (await ask(directory, '--literal-pathspecs', 'ls-files', '--', name)) === '';
 }
 
-/**
- * Whether git passes a file through a filter before it stores it, as with git-crypt. LFS only stores it elsewhere, and
- * git skips a filter that this clone has not configured.
- */
-export async function isFilteredByGit(directory: string, name: string): Promise<boolean> {
-  const filter = (await ask(directory, 'check-attr', '-z', 'filter', '--', `./${name}`))?.split('\0')[2];
-  if (filter === undefined || ['unspecified', 'unset', 'set', 'lfs'].includes(filter)) return false;
-  const commands = ['clean', 'process'].map((key) => ask(directory, 'config', '--get', `filter.${filter}.${key}`));
-  return (await Promise.all(commands)).some((command) => command?.trim());
-}
-
 /** The output of git, or `undefined` if it fails. */
-function ask(directory: string, ...args: string[]): Promise<string | undefined> {
+export function ask(directory: string, ...args: string[]): Promise<string | undefined> {
   return new Promise((done) => {
     execFile('git', args, { cwd: directory, timeout: GIT_TIMEOUT_MS }, (error, stdout) =>
       done(error === null ? stdout : undefined),

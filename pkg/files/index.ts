@@ -3,12 +3,12 @@ export {
   gitCanReplace,
   gitPattern,
   gitTopOf,
-  isFilteredByGit,
   isIgnoredByGit,
   trackedBelow,
   trackedByGit,
   visibleToGit,
 } from './git.ts';
+export { committedInGit, stagedInGit, storedByGit } from './git-content.ts';
 export {
   endTemporaryExclusion,
   excludeFromGit,
@@ -19,6 +19,7 @@ export {
   hasOwnersIgnoreRules,
   hasOwnIgnoreRules,
   isInOwnersFile,
+  lastAddedPattern,
   ownIgnorePatterns,
   removeOwnIgnoreFile,
   settleOwnIgnoreFile,

@@ -5,9 +5,11 @@ import { type ClusterView, createClusterView } from '../../operations/cluster-vi
 import { currentHandOff } from '../../operations/handoff/current.ts';
 import { finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
-import { type MergedFile, mergeIntoHome } from '../../operations/handoff/merge.ts';
+import { type MergedFile, mergeIntoHome, planMerge } from '../../operations/handoff/merge.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
+import { guardAfterLeak } from '../../operations/leak-on-record.ts';
 import { nextOf, operationUnderWay } from '../../operations/operations.ts';
+import { formerEndpoints } from '../../operations/restore/present.ts';
 import { restoreBundle } from '../../operations/restore/restore.ts';
 import { stillOutdated } from '../../operations/restore/still-outdated.ts';
 import { waitNotice } from '../../operations/wait-notice.ts';
@@ -44,7 +46,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     store: cluster.store,
     connections,
     clock: environment.clock,
-    endpoints: list(options, 'endpoint'),
+    endpoints: list(options, 'endpoint') ?? (await formerEndpoints(cluster.store)),
   });
   const restoredFrom = await restore(invocation, { cluster, view });
   await checkLiveName(expectedName(cluster, invocation), view);
@@ -73,7 +75,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
   } else {
     await bringUpToDate(invocation, { cluster, view });
   }
-  await report(invocation, cluster, acknowledging && next !== undefined, restoredFrom);
+  await report(invocation, { cluster, view }, acknowledging && next !== undefined, restoredFrom);
   if (next !== undefined) output.say(next);
   return 'ok';
 }
@@ -128,6 +130,7 @@ async function handOver(
       `To complete the hand-off, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`,
     ].join('\n');
   }
+  if (flag(options, 'merge')) await checkMerge(invocation, { cluster, view });
   const ask = flag(options, 'yes') ? undefined : environment.ask;
   if (ask) say(steps.join('\n'));
   if (ask && !(await ask.confirm(`${await clusterHeading(cluster, view)}: ${switchQuestion(waiting)}`))) {
@@ -144,6 +147,14 @@ async function handOver(
     operation.spec.paused ? 'operation resume' : 'cluster rotate',
   );
   return `operation ${operation.metadata.name}: ${nextOf(operation, await runnerOf(cluster), selection)}`;
+}
+
+/** Refuses a merge before the hand-off is complete, while the user's own kubeconfig still works. */
+async function checkMerge({ environment }: Invocation, { cluster: { store, files }, view }: Opened): Promise<void> {
+  const { homeDirectory, env, clock } = environment;
+  const { talosconfig = '', kubeconfig = '' } = await files.readNew();
+  const guard = guardAfterLeak({ store, view, clock });
+  await planMerge(homeDirectory, { talosconfig, kubeconfig }, await knownCas(store), env, guard);
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {
@@ -165,7 +176,7 @@ async function bringUpToDate({ environment, output }: Invocation, { cluster, vie
 /** Merges the credentials if requested, and prints the state of each file unless the switch has just named them. */
 async function report(
   { options, environment, output }: Invocation,
-  cluster: OpenedTarget,
+  { cluster, view }: Opened,
   isSwitched: boolean,
   restoredFrom: string | undefined,
 ): Promise<void> {
@@ -182,7 +193,8 @@ async function report(
       );
     }
     const known = await knownCas(cluster.store);
-    merged = await mergeIntoHome(environment.homeDirectory, { talosconfig, kubeconfig }, known, environment.env);
+    const guard = guardAfterLeak({ store: cluster.store, view, clock: environment.clock });
+    merged = await mergeIntoHome(environment.homeDirectory, { talosconfig, kubeconfig }, known, environment.env, guard);
   }
   const standing = await credentialStanding(files, state, environment.clock.now());
   const lines = [

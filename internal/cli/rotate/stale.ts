@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
-import { trackedInPlain } from '../../operations/admission/tracked-keys.ts';
 import { recordsWarning } from '../../operations/stale/git-exposure.ts';
 import {
   COPIES_ELSEWHERE,
@@ -9,6 +8,7 @@ import {
   staleAnnotations,
   staleCopiesOf,
 } from '../../operations/stale/stale-copies.ts';
+import { trackedInPlain } from '../../store/directory/tracked-keys.ts';
 import { documentPath } from '../../store/files/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { OpenCluster } from '../open-cluster.ts';

@@ -1,9 +1,14 @@
-import { basename, dirname, relative } from 'node:path';
-import { shellQuote, trackedByGit } from '../../../pkg/files/index.ts';
+import { basename, dirname, relative, sep } from 'node:path';
+import { shellQuote } from '../../../pkg/files/index.ts';
+import type { ClusterView } from '../../operations/cluster-view.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
+import { mergeTargets } from '../../operations/handoff/merge.ts';
+import { hasLeakOnRecord } from '../../operations/leak-on-record.ts';
 import { hiddenRulesWarning } from '../../operations/stale/git-exposure.ts';
+import { trackedCurrentKeys } from '../../operations/status/tracked-keys.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import { guardBackups } from '../../store/directory/git-backups.ts';
+import { untrackAdvice } from '../../store/directory/tracked-keys.ts';
 import { copyName } from '../../store/owner-steps.ts';
 import type { UnexportedCopy } from '../../store/store.ts';
 import type { Invocation } from '../command.ts';
@@ -28,8 +33,6 @@ export async function custodyOf(
     behind: `is older than the bundle, and may have other readers. To update it, run: ${commandFor(invocation, cluster, 'config apply')}`,
     'other-keys': `has keys that the bundle lacks.${isOutdated ? '' : ' If no node uses them, move it to your backups.'}`,
   };
-  const plain = copies.filter(({ encrypted }) => !encrypted).map(({ path }) => relative(cluster.directory, path));
-  const tracked = plain.length > 0 ? await trackedByGit(cluster.directory, plain) : [];
   return {
     value: {
       ...(isStale && { bundleBackupStale: true }),
@@ -40,14 +43,32 @@ export async function custodyOf(
       ...(last ? [`last export: ${last.path}`] : []),
       ...(isDue ? [`A rotation changed the bundle. To back it up, run: ${exporting}`] : []),
       ...copies.map((copy) => `${copyName(cluster.directory, copy)} ${texts[copy.state]}`),
-      ...tracked.map(
-        (name) =>
-          `Warning: git tracks ${name}, which holds plain keys. Untrack it with git rm --cached. If you have pushed it, treat every secret as leaked.`,
-      ),
       ...(await backupWarnings(cluster)),
       ...(await hiddenRulesWarning(cluster.directory)).map((warning) => `Warning: ${warning}`),
     ],
   };
+}
+
+/** Says so if git tracks a current key in plain text. That fails the check only after a leak. */
+export async function trackedKeyLines(
+  { environment: { homeDirectory, env, clock } }: Invocation,
+  { store, files, directory }: OpenedTarget,
+  view: ClusterView,
+  isOutdated: boolean,
+): Promise<{ readonly warnings: readonly string[]; readonly failures: readonly string[] }> {
+  const credentials = [
+    files.path('talosconfig'),
+    files.path('kubeconfig'),
+    ...(await mergeTargets(homeDirectory, env)),
+  ];
+  const paths = await trackedCurrentKeys(store, credentials, isOutdated);
+  if (paths.length === 0) return { warnings: [], failures: [] };
+  const names = paths.map((path) => (path.startsWith(directory + sep) ? relative(directory, path) : path));
+  const advice = untrackAdvice(paths, 'check whether an earlier commit has these keys');
+  const lines = [`git tracks ${names.join(', ')} with current keys in plain text. ${advice}`];
+  return (await hasLeakOnRecord({ store, view, clock }))
+    ? { warnings: [], failures: lines }
+    : { warnings: lines, failures: [] };
 }
 
 /** Keeps the etcd backups on this host out of git, and warns of those that it tracks or can still stage. */

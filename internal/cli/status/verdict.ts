@@ -8,6 +8,7 @@ type Judged = Pick<ClusterStatus, 'findings' | 'machines' | 'cordoned' | 'operat
 export function healthLine(
   { findings: all, machines, cordoned, operation, workloads, next }: Judged,
   failsCheck: boolean,
+  hasTrackedKey = false,
 ): string {
   // An operation that only waits for its owner's next command is no fault of the cluster.
   const canContinue = operation !== null && next?.action === 'run' && next.intent?.kind !== 'abort';
@@ -24,6 +25,7 @@ export function healthLine(
     names.length > 0 && `${someNames(names)} ${names.length === 1 ? 'is' : 'are'} ${state}`;
   const isAtHandOff = operation?.reason === 'AwaitingCredentials';
   const doubts = [
+    hasTrackedKey && 'git tracks a plain key',
     failsCheck && 'a certificate expires soon',
     operation !== null && !isAtHandOff && 'an operation is unfinished',
     are(unready, 'not Ready'),

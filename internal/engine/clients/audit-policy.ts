@@ -7,6 +7,8 @@ const TALOS_POLICY = '/system/config/kubernetes/kube-apiserver/auditpolicy.yaml'
 
 /** What an API server's audit policy may do. */
 export interface AuditPolicy {
+  /** Ichor has read it. Otherwise the other fields assume the worst. */
+  readonly isRead: boolean;
   /** It leaves some requests out. */
   readonly isFiltered: boolean;
   /** It leaves out some requests of service accounts for resources, or their open watches. */
@@ -19,7 +21,7 @@ const WRITES = ['create', 'update', 'patch'];
 const VERBS = [...WRITES, 'get', 'list'];
 
 /** A policy that Ichor cannot read may do anything. */
-const UNREAD: AuditPolicy = { isFiltered: true, hidesWorkloads: true, logsSecretsOn: VERBS };
+const UNREAD: AuditPolicy = { isRead: false, isFiltered: true, hidesWorkloads: true, logsSecretsOn: VERBS };
 
 /** Reads the policy that a control plane's API server uses. One that `audit-policy-file` names counts as unread. */
 export async function readAuditPolicy(
@@ -39,15 +41,20 @@ export async function readAuditPolicy(
   }
 }
 
-/** The names of the reachable control planes whose audit log may get the content of a Secret through these verbs. */
+/** A control plane, and whether Ichor has read its audit policy. */
+export type LoggingPlane = Pick<MachineRef, 'name'> & Pick<AuditPolicy, 'isRead'>;
+
+/** The reachable control planes whose audit log may get the content of a Secret through these verbs. */
 export async function planesLoggingSecrets(
   session: Pick<Session, 'talos'>,
   planes: readonly MachineRef[],
   verbs: readonly string[] = VERBS,
-): Promise<string[]> {
+): Promise<LoggingPlane[]> {
   const found = planes.map(async (plane) => {
     const policy = await session.talos(plane, (node) => readAuditPolicy(node)).catch(() => undefined);
-    return verbs.some((verb) => policy?.logsSecretsOn.includes(verb)) ? [plane.name] : [];
+    return policy?.logsSecretsOn.some((verb) => verbs.includes(verb))
+      ? [{ name: plane.name, isRead: policy.isRead }]
+      : [];
   });
   return (await Promise.all(found)).flat();
 }
@@ -94,6 +101,7 @@ export function parseAuditPolicy(text: string): AuditPolicy {
     stages.every((stage) => [policy, rule].some((each) => listAt(each, 'omitStages').includes(stage)));
   const drops = (rule: unknown): boolean => levelOf(rule) === 'None' || omits(rule, 'ResponseComplete');
   return {
+    isRead: true,
     isFiltered: decidingRules(policy, {}).some(drops),
     hidesWorkloads: decidingRules(policy, OF_WORKLOADS).some(
       (rule) => drops(rule) || omits(rule, 'RequestReceived', 'ResponseStarted'),

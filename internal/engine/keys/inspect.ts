@@ -19,7 +19,7 @@ import { compactionMinutes, forecastRoom, membersOf } from '../../rotation/keys/
 import { finalLayout, keysLost, layoutAt, POSITIONS, type Route } from '../../rotation/keys/route.ts';
 import type { Load, StorageFindings } from '../../rotation/keys/storage-work.ts';
 import { isServing } from '../../rotation/restart.ts';
-import { planesLoggingSecrets } from '../clients/audit-policy.ts';
+import { type LoggingPlane, planesLoggingSecrets } from '../clients/audit-policy.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
 import { type EtcdDialer, openEtcd } from './etcd-port.ts';
@@ -68,10 +68,7 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
   const patterns = keyedResources(finalLayout(route));
   // Prefer API servers that are serving. One that went back to an earlier config cannot decrypt the objects.
   const serving = context.nodes.filter(isServing);
-  const hasSecrets = patterns.some((pattern) => coversResource(pattern, { group: '', plural: 'secrets' }));
-  const logging = hasSecrets
-    ? await planesLoggingSecrets(session, context.nodes, ['get', 'list', 'update', 'patch'])
-    : [];
+  const logging = await planesLoggingRewrite(session, context, route);
   ports.onActivity?.({ doing: 'trying the rewrite in a dry run' });
   const { resources, mutators, rehearsal } = await session.anyKube(
     serving.length > 0 ? serving : context.nodes,
@@ -120,6 +117,17 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
     blocking: [...unserved, ...unwritable, ...blocking],
     measured: { ...scanned, ...sizesOf(context), load, compared: loadOf(census, compared) },
   };
+}
+
+/** The control planes whose audit log may get the content of Secrets from the rewrite along this route. */
+export async function planesLoggingRewrite(
+  session: Inspector['session'],
+  { nodes }: KeyContext,
+  route: Route,
+): Promise<LoggingPlane[]> {
+  const patterns = keyedResources(finalLayout(route));
+  const hasSecrets = patterns.some((pattern) => coversResource(pattern, { group: '', plural: 'secrets' }));
+  return hasSecrets ? planesLoggingSecrets(session, nodes, ['get', 'list', 'update', 'patch']) : [];
 }
 
 function loadOf({ groups, bytes }: Census, resources: readonly StoredResource[]): Load {
@@ -189,8 +197,8 @@ function unservedObjects({ groups }: Census, route: Route, served: ReadonlySet<s
   ];
 }
 
-function loggingWarning(planes: readonly string[]): string {
-  return `The rewrite may copy every Secret, unencrypted, into the audit log of ${planes.join(', ')}, so Ichor skipped its trial. Make sure that the audit policy logs Secrets at the level Metadata.`;
+function loggingWarning(planes: readonly LoggingPlane[]): string {
+  return `The rewrite may copy every Secret, unencrypted, into the audit log of ${planes.map(({ name }) => name).join(', ')}, so Ichor skipped its trial. Make sure that the audit policy logs Secrets at the level Metadata.`;
 }
 
 function unwritableObjects(rehearsal: RewriteProgress): string[] {

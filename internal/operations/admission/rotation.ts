@@ -23,12 +23,15 @@ import { remediesFor } from '../../rotation/remedies/index.ts';
 import { exclude } from '../../rotation/remedies/members.ts';
 import { DRAFT_UID, fix } from '../../rotation/remedies/remedy.ts';
 import { contextOf } from '../../rotation/tracks.ts';
+import { readKnowledge, recordsFor } from '../../store/knowledge.ts';
 import { openResponse, operationAhead } from '../operations.ts';
 import { isUntrusted } from '../status/outdated.ts';
 import { deadTokens } from './dead-tokens.ts';
 import type { Facts } from './facts.ts';
 import { withForeignNodes } from './foreign-nodes.ts';
+import { loggedSecretsRefusal } from './logged-secrets.ts';
 import type { AdvisedStep, Refusal, Rotate } from './move.ts';
+import { removedReaderRefusal } from './removed-readers.ts';
 import { unknownSkip } from './skips.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
 import { expiredCa, missingRecordRefusal, storeNotCurrent, strandedRecordRefusal } from './store.ts';
@@ -58,8 +61,8 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
       : observation.machines;
   const outdated = await storeNotCurrent(facts, machines, observation.operation);
   if (outdated !== undefined) return outdated;
-  const tracked = await trackedKeysRefusal(facts, operation, ahead);
-  if (tracked !== undefined) return tracked;
+  const exposed = await repeatedLeak(facts, operation, ahead);
+  if (exposed !== undefined) return exposed;
 
   const found = startBlocker(observation, facts.settings);
   // While another operation runs first, postpone the checks that read the rotation records or etcd.
@@ -73,8 +76,28 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
     const first = await waysAround(blocker, limits, { move, facts, observation });
     return { reason: blocker.reason, message: blocker.message, first, isPreflight: blocker === found, limits };
   }
+  const logged = await loggedSecretsRefusal(facts, observation);
+  if (logged !== undefined) return logged;
   const dead = await deadTokens(facts, observation);
   return dead && { ...dead, first: orByHand([...(await forDrift({ move, facts, observation })), ...dead.first], '') };
+}
+
+/**
+ * Refuses a new rotation whose secrets would reach whoever had the leaked ones. One that resumes a rotation record is
+ * never refused, because the nodes may use its secrets.
+ */
+async function repeatedLeak(
+  facts: Facts,
+  operation: TalosOperation,
+  ahead: TalosOperation | undefined,
+): Promise<Refusal | undefined> {
+  if (operation.metadata.uid !== DRAFT_UID) return undefined;
+  const refusal =
+    (await trackedKeysRefusal(facts, operation)) ??
+    (isLeakResponse(operation) ? await removedReaderRefusal(facts) : undefined);
+  if (refusal === undefined || ahead !== undefined) return refusal;
+  const { records } = await readKnowledge(facts.store);
+  return records.some(({ name }) => recordsFor(operation).includes(name)) ? undefined : refusal;
 }
 
 async function isNewlyBehind(

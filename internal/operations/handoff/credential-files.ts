@@ -1,9 +1,14 @@
 import { listForOwner } from '../../store/directory/git-guard.ts';
+import { keyGuard } from '../../store/directory/tracked-keys.ts';
+import type { KeyGuard } from '../../store/files/atomic-file.ts';
 import { credentialPath } from '../../store/index.ts';
 import { backUp, readPrivateFile, removePrivateFile, updateUserFile, writeSideFile } from './private-file.ts';
 
 /** An empty *.old file marks a file that did not exist before the hand-off, so that an abort removes the new one. */
 const NONE = '';
+
+/** A hand-off and its abort must write even a tracked file, or the user is left without credentials that work. */
+const UNGUARDED = undefined;
 
 /** The two credential files of a cluster. */
 const NAMES = ['talosconfig', 'kubeconfig'] as const;
@@ -24,6 +29,8 @@ export interface CredentialFiles {
   read(): Promise<CredentialTexts>;
   /** Writes the new credentials as `*.new`, beside the current ones. */
   offer(texts: { readonly talosconfig: string; readonly kubeconfig: string }): Promise<void>;
+  /** Reads the credentials that wait for the switch. */
+  readNew(): Promise<CredentialTexts>;
   /** Switches to `*.new`, and keeps the pre-rotation credentials as `*.old`. */
   take(): Promise<void>;
   /** Reads the pre-rotation credentials, if they still exist. */
@@ -32,8 +39,8 @@ export interface CredentialFiles {
   restore(): Promise<void>;
   /** Turns `*.old` and `*.new` into backups after the rotation has ended. */
   settle(): Promise<void>;
-  /** Replaces the current credentials, outside a hand-off. */
-  write(texts: Partial<{ readonly talosconfig: string; readonly kubeconfig: string }>): Promise<void>;
+  /** Replaces the current credentials, outside a hand-off. By default, no tracked file gets a plain key. */
+  write(texts: Partial<{ readonly talosconfig: string; readonly kubeconfig: string }>, guard?: KeyGuard): Promise<void>;
 }
 
 /** The credentials of the cluster in this directory. */
@@ -49,6 +56,7 @@ export function credentialFiles(directory: string): CredentialFiles {
     async offer(texts) {
       for (const name of NAMES) await writeSideFile(path(name, '.new'), texts[name]);
     },
+    readNew: () => readAll('.new'),
     async take() {
       for (const name of NAMES) await take(path(name));
     },
@@ -62,21 +70,21 @@ export function credentialFiles(directory: string): CredentialFiles {
     async settle() {
       for (const name of NAMES) await settle(path(name));
     },
-    async write(texts) {
+    async write(texts, guard = keyGuard()) {
       for (const name of NAMES) {
         const next = texts[name];
         if (next === undefined) continue;
         // Back the file up unless *.old exists, which itself becomes the backup at the end of the rotation.
         if ((await readPrivateFile(path(name, '.old'))) === undefined) await backUp(path(name));
-        await replace(path(name), next);
+        await replace(path(name), next, guard);
       }
     },
   };
 }
 
-async function replace(path: string, text: string): Promise<void> {
+async function replace(path: string, text: string, guard: KeyGuard | undefined): Promise<void> {
   await listForOwner(path);
-  await updateUserFile(path, text);
+  await updateUserFile(path, text, guard);
 }
 
 async function take(path: string): Promise<void> {
@@ -85,7 +93,7 @@ async function take(path: string): Promise<void> {
   // If the switch is repeated (after a crash, or by a second user), *.old must keep the pre-rotation credentials.
   if ((await readPrivateFile(`${path}.old`)) !== undefined) await backUp(path);
   else await writeSideFile(`${path}.old`, (await readPrivateFile(path)) ?? NONE);
-  await replace(path, next);
+  await replace(path, next, UNGUARDED);
   await removePrivateFile(`${path}.new`);
 }
 
@@ -94,7 +102,7 @@ async function restore(path: string): Promise<void> {
   if (old !== undefined) {
     // Back the file up first, because the user may have added another cluster to it since the hand-off.
     await backUp(path);
-    await (old === NONE ? removePrivateFile(path) : updateUserFile(path, old));
+    await (old === NONE ? removePrivateFile(path) : updateUserFile(path, old, UNGUARDED));
   }
   await removePrivateFile(`${path}.old`);
   await removePrivateFile(`${path}.new`);

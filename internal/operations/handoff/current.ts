@@ -1,6 +1,6 @@
-import { MAX_NAMED_WORKLOADS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { HandOff } from '../../rotation/owner-steps/before-switch.ts';
-import { leftWorkloads } from '../../rotation/workloads/left.ts';
+import { listedWorkloads } from '../../rotation/workloads/switch-hold.ts';
 import { readHandOff } from '../../store/owner-steps.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 
@@ -12,11 +12,11 @@ export async function currentHandOff(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,
   operation: TalosOperation,
 ): Promise<HandOff> {
-  const { spec, status } = operation;
+  const { status } = operation;
   const live = status.caRotation.staleWorkloads?.total
     ? (await view.observe(operation)).kubernetes.stalePods
     : undefined;
   if (!live?.known) return readHandOff(store, operation);
-  const caRotation = { ...status.caRotation, staleWorkloads: leftWorkloads(spec, live.value, MAX_NAMED_WORKLOADS) };
+  const caRotation = { ...status.caRotation, staleWorkloads: listedWorkloads(operation, live.value) };
   return readHandOff(store, { ...operation, status: { ...status, caRotation } });
 }

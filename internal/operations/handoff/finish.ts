@@ -3,6 +3,7 @@ import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
 import type { EngineStore } from '../../engine/index.ts';
 import { type ClusterStore, currentCas, knownCas } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import { guardAfterLeak } from '../leak-on-record.ts';
 import type { CredentialFiles, CredentialTexts } from './credential-files.ts';
 import { adminsOf, readEntries } from './kubeconfig-entries.ts';
 import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
@@ -37,6 +38,7 @@ export async function finishCredentials(options: FinishOptions): Promise<string[
   const said: string[] = [];
   const talos = await refreshTalosconfig({
     ...held,
+    guard: guardAfterLeak(options),
     fallback: async () =>
       newContext(options, await retryHandoff(() => view.controlPlanes(), options), (await store.access?.()) ?? {}),
   });
@@ -67,7 +69,7 @@ async function refreshKubeconfig(options: FinishOptions, held: Held): Promise<st
   );
   const route = (await options.store.access?.()) ?? {};
   const { text, context } = updateKubeconfig(file, withUserRoute(issuedAccess(issued), route));
-  await files.write({ kubeconfig: text });
+  await files.write({ kubeconfig: text }, guardAfterLeak(options));
   return `Issued an admin certificate for context "${context}" in ${file.path} (${why})`;
 }
 

@@ -20,6 +20,7 @@ import { withUserRoute } from './new-kubeconfig.ts';
 import { noteExpiry } from './note-expiry.ts';
 import { recordIssued } from './record-issued.ts';
 import { retryHandoff } from './retry.ts';
+import { keepTalosconfigCopy } from './talosconfig-copy.ts';
 import { adminContextOf, updateTalosconfig } from './talosconfig-text.ts';
 import { routesOf, verifyCredentials } from './verify.ts';
 
@@ -53,6 +54,8 @@ const NO_FILES: Pick<CredentialFiles, 'read' | 'path'> = {
 export async function offerCredentials(options: HandoffOptions, files: CredentialFiles): Promise<readonly string[]> {
   const { texts, tried } = await issueCredentials(options, files);
   await files.offer(texts);
+  const warning = await keepTalosconfigCopy(options.store, texts.talosconfig);
+  if (warning !== undefined) options.say(warning);
   return tried;
 }
 

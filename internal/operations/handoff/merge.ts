@@ -1,6 +1,8 @@
 import { realpath } from 'node:fs/promises';
 import { delimiter, isAbsolute, join, resolve } from 'node:path';
 import { defaultTalosconfigPath } from '../../../pkg/talos/index.ts';
+import { guardAll, keyGuard } from '../../store/directory/tracked-keys.ts';
+import type { KeyGuard } from '../../store/files/atomic-file.ts';
 import { OperationError } from '../error.ts';
 import { adminsOf, clustersTrusting, readEntries } from './kubeconfig-entries.ts';
 import { updateExistingEntries, updateKubeconfig, withCurrentContext } from './kubeconfig-text.ts';
@@ -29,10 +31,12 @@ interface Merged {
   readonly text: string;
 }
 
+type Variables = Readonly<Record<string, string | undefined>>;
+
 /**
  * Puts a cluster's credentials into the files that talosctl and kubectl use, and selects them there. Honours
- * `TALOSCONFIG`, `TALOS_HOME` and `KUBECONFIG`, and follows symbolic links. Every file is read before the first is
- * written, and each changed file gets a backup.
+ * `TALOSCONFIG`, `TALOS_HOME` and `KUBECONFIG`, and follows symbolic links. Every file is read and checked before the
+ * first is written, and each changed file gets a backup.
  *
  * @param knownCas fingerprints of the CAs that this cluster has or had
  */
@@ -40,27 +44,54 @@ export async function mergeIntoHome(
   home: string,
   source: MergeSource,
   knownCas: readonly string[],
-  env: Readonly<Record<string, string | undefined>> = {},
+  env: Variables = {},
+  guard: KeyGuard = keyGuard(),
 ): Promise<MergedFile[]> {
-  const listed = (env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
-  if (!isAbsolute(home) && !(env.TALOSCONFIG && listed.length > 0)) {
+  const merged = await planMerge(home, source, knownCas, env, guard);
+  for (const { file, text } of merged) {
+    if (text === (await readPrivateFile(file.path))) continue;
+    await backUpUserFile(file.path);
+    await updateUserFile(file.path, text, guard);
+  }
+  return merged.map(({ file }) => file);
+}
+
+/** The new text of each file. Throws what {@link mergeIntoHome} would refuse, and writes nothing. */
+export async function planMerge(
+  home: string,
+  source: MergeSource,
+  knownCas: readonly string[],
+  env: Variables,
+  guard: KeyGuard,
+): Promise<Merged[]> {
+  if (!isAbsolute(home) && !(env.TALOSCONFIG && listedKubeconfigs(env).length > 0)) {
     throw new OperationError(
       'directory',
       'the home directory is not known; nothing was merged',
       'Set HOME to its path.',
     );
   }
-  const kubeconfigs = await Promise.all((listed.length > 0 ? listed : [join(home, '.kube', 'config')]).map(targetOf));
+  const [talosconfig, ...kubeconfigs] = await mergeTargets(home, env);
   const merged = [
-    await mergeTalos(await targetOf(defaultTalosconfigPath(env, home)), source.talosconfig, knownCas),
-    ...(await mergeKube([...new Set(kubeconfigs)], source.kubeconfig, knownCas)),
+    await mergeTalos(talosconfig, source.talosconfig, knownCas),
+    ...(await mergeKube(kubeconfigs, source.kubeconfig, knownCas)),
   ];
-  for (const { file, text } of merged) {
-    if (text === (await readPrivateFile(file.path))) continue;
-    await backUpUserFile(file.path);
-    await updateUserFile(file.path, text);
-  }
-  return merged.map(({ file }) => file);
+  await guardAll(
+    guard,
+    merged.map(({ file, text }) => [file.path, Buffer.from(text)]),
+  );
+  return merged;
+}
+
+/** The talosconfig that talosctl uses, and then the kubeconfigs that kubectl uses. */
+export async function mergeTargets(home: string, env: Variables): Promise<[string, ...string[]]> {
+  const listed = listedKubeconfigs(env);
+  const kubeconfigs = await Promise.all((listed.length > 0 ? listed : [join(home, '.kube', 'config')]).map(targetOf));
+  return [await targetOf(defaultTalosconfigPath(env, home)), ...new Set(kubeconfigs)];
+}
+
+function listedKubeconfigs(env: Variables): string[] {
+  return (env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
 }
 
 /** Resolves symlinks, because users often symlink their talosconfig and kubeconfig. */

@@ -5,6 +5,8 @@ import { basename, dirname, join } from 'node:path';
 import { gitPattern, makeFolder, readLimited, readProblem } from '../../../pkg/files/index.ts';
 import { decodeText, encodeText, encodingOf, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { type GitRules, ID_PATTERN } from '../../store/directory/git-guard.ts';
+import { type KeyGuard, replaceUserFile } from '../../store/files/atomic-file.ts';
+import { createNodeFileSystem } from '../../store/files/file-system.ts';
 import { fromFileSystem, keepOutOfGit } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
 
@@ -24,8 +26,27 @@ export async function readPrivateFile(path: string): Promise<string | undefined>
  * Writes a file that only its owner can read, atomically and durably: a reader sees the old or the new content, even
  * after a crash. Refuses to replace anything but a regular file, such as a symlink, a device or a directory.
  */
-export function writePrivateFile(path: string, content: Content): Promise<void> {
-  return writeAtomically(path, content, 0o600);
+export async function writePrivateFile(path: string, content: Content): Promise<void> {
+  await isPlainFileThere(path);
+  const folder = dirname(path);
+  await makeFolderOf(path);
+  const draft = join(folder, `.${basename(path)}.${uniqueName()}.tmp`);
+  try {
+    const file = await open(draft, constants.O_CREAT | constants.O_EXCL | constants.O_WRONLY, 0o600);
+    try {
+      await writeFile(file, content);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(draft, path);
+    await syncFolder(folder);
+  } catch (cause) {
+    await rm(draft, { force: true });
+    // Rethrow an error from the content stream unchanged. Only file system errors are reported as a failed write.
+    if (cause instanceof Error && !('syscall' in cause)) throw cause;
+    throw fromFileSystem(cause, path, { doing: 'write it', outcome: 'not-done' });
+  }
 }
 
 /** As {@link writePrivateFile}, for plain keys: git must ignore the file before it is written. */
@@ -50,11 +71,12 @@ export async function writeIgnored(path: string, content: Content, rules: GitRul
 }
 
 /** Replaces the text of a user's talosconfig or kubeconfig. An existing file keeps its mode and its encoding. */
-export async function updateUserFile(path: string, text: string): Promise<void> {
+export async function updateUserFile(path: string, text: string, guard: KeyGuard | undefined): Promise<void> {
   if (!(await isPlainFileThere(path))) return writeKeyFile(path, text);
-  // Have git ignore the file, but allow one that is already tracked (perhaps with git-crypt). The plan warns about it.
+  // Have git ignore the file. If it is already tracked, the guard decides.
   await keepOutOfGit(dirname(path), { ignore: [gitPattern(basename(path))], plain: [] });
-  await writeAtomically(path, encodeText(text, encodingOf(await readFile(path))), (await lstat(path)).mode & 0o777);
+  const means = { files: createNodeFileSystem(), uniqueName, guard };
+  await replaceUserFile(means, path, encodeText(text, encodingOf(await readFile(path))));
 }
 
 /**
@@ -81,28 +103,8 @@ async function writeBackup(path: string, from: string, rule: 'named' | 'inWorkTr
   await writeIgnored(backup, bytes, { [rule]: [pattern], plain: [basename(backup)] });
 }
 
-async function writeAtomically(path: string, content: Content, mode: number): Promise<void> {
-  await isPlainFileThere(path);
-  const folder = dirname(path);
-  await makeFolderOf(path);
-  const draft = join(folder, `.${basename(path)}.${randomBytes(8).toString('hex')}.tmp`);
-  try {
-    const file = await open(draft, constants.O_CREAT | constants.O_EXCL | constants.O_WRONLY, 0o600);
-    try {
-      await writeFile(file, content);
-      if (mode !== 0o600) await file.chmod(mode);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(draft, path);
-    await syncFolder(folder);
-  } catch (cause) {
-    await rm(draft, { force: true });
-    // Rethrow an error from the content stream unchanged. Only file system errors are reported as a failed write.
-    if (cause instanceof Error && !('syscall' in cause)) throw cause;
-    throw fromFileSystem(cause, path, { doing: 'write it', outcome: 'not-done' });
-  }
+function uniqueName(): string {
+  return randomBytes(8).toString('hex');
 }
 
 async function makeFolderOf(path: string): Promise<void> {

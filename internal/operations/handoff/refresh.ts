@@ -1,6 +1,7 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type Certificate, issueLeaf, talosAdminProfile, verifyChain } from '../../../pkg/pki/index.ts';
 import { EXTENDED_KEY_USAGES, readX509 } from '../../../pkg/pki/x509-fields.ts';
+import type { KeyGuard } from '../../store/files/atomic-file.ts';
 import type { CredentialFiles } from './credential-files.ts';
 import { adminsOf, readEntries, trustOf } from './kubeconfig-entries.ts';
 import type { KubeconfigFile } from './kubeconfig-text.ts';
@@ -42,6 +43,7 @@ export interface RefreshOptions {
   readonly files: CredentialFiles;
   readonly bundle: SecretsBundle;
   readonly now: number;
+  readonly guard?: KeyGuard;
   /** Fingerprints of the CAs that identify this cluster's contexts. Default: the bundle's Talos CA. */
   readonly knownCas?: readonly string[];
   /** The context to add if the file has none for this cluster. Without it, such a file is not changed. */
@@ -67,7 +69,7 @@ export async function refreshTalosconfig(options: RefreshOptions): Promise<Refre
   const credentials =
     why === undefined && kept !== undefined ? kept : await issueLeaf(bundle.talos, talosAdminProfile({ now }));
   const { text, context } = updateTalosconfig(file, { ...selected, trust: [ca], credentials });
-  await files.write({ talosconfig: text });
+  await files.write({ talosconfig: text }, options.guard);
   const expires = credentials.certificate.notAfter;
   const until = new Date(expires).toISOString();
   return {

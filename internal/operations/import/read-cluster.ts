@@ -11,6 +11,7 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import { cipherFingerprint, isOmniEndpoint, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
+import type { LoggingPlane } from '../../engine/clients/audit-policy.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { readValues } from '../../store/changes.ts';
 import { readHistory } from '../../store/cluster-history.ts';
@@ -33,7 +34,7 @@ export interface VerifiedBundle extends BeyondBundle {
   /** Set if the nodes were read in the middle of a rotation. */
   readonly lost?: LostRotation;
   /** The control planes whose audit policy may log the content of Secrets. */
-  readonly loggingSecrets?: readonly string[];
+  readonly loggingSecrets?: readonly LoggingPlane[];
 }
 
 type ControlPlane = Pick<VerifiedBundle, 'cluster'> & FirstPlane;

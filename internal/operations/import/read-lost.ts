@@ -4,7 +4,7 @@ import { layoutPatch, type MachineConfigView, readMachineConfig } from '../../..
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
-import { planesLoggingSecrets } from '../../engine/clients/audit-policy.ts';
+import { type LoggingPlane, planesLoggingSecrets } from '../../engine/clients/audit-policy.ts';
 import { readPublished } from '../../engine/history/published.ts';
 import { createSession, listMachines, type MachineRef, type Session } from '../../engine/index.ts';
 import { readClusterCopy } from '../../engine/leaks/cluster-copy.ts';
@@ -49,7 +49,7 @@ export async function surveyCluster(
   target: ImportTarget,
   first: FirstPlane,
   clock: Clock,
-): Promise<Survey & { readonly unfinished?: LostBundle; readonly loggingSecrets: readonly string[] }> {
+): Promise<Survey & { readonly unfinished?: LostBundle; readonly loggingSecrets: readonly LoggingPlane[] }> {
   const session = await sessionFor(target, first, clock);
   try {
     const endpoints = target.context.endpoints.map(addressOfEndpoint);

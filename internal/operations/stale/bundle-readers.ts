@@ -1,9 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
-import { basename, dirname, relative } from 'node:path';
+import { basename, relative, resolve } from 'node:path';
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { type BundleDocument, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
 import { namedReaders, UNNAMED_READER } from '../../../pkg/bundle/open-file.ts';
-import { configuredKeys, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
+import { configuredKeys, nameForRules, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import { readLimited, shellQuote } from '../../../pkg/files/index.ts';
 import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
@@ -19,6 +19,9 @@ interface KeyList {
   readonly keys: readonly string[];
   readonly problem?: string;
 }
+
+/** The keys of the rule that matches the bundle, and the config that has it. */
+type SopsRule = KeyList & { readonly path: string };
 
 type BundleStore = Pick<ClusterStore, 'directory' | 'readBundle'>;
 
@@ -54,7 +57,10 @@ export async function readReaders(
 
   const name = relative(directory, document.path);
   const [config, source] = [await configOf(document), await sourceOf(rotation?.to?.path)];
-  const unlisted = lacks(config, readers);
+  const unlisted =
+    config && addsReaders(config, readers)
+      ? [`${name} opens with ${shown(readers)}, but its rule in ${config.name} lists ${shown(config.keys)}.`]
+      : lacks(config, readers);
   const missing = [...unlisted, ...lacks(source, readers)];
   const others = source?.keys.filter((key) => !readers.includes(key) && key !== UNNAMED_READER) ?? [];
   const found = [
@@ -67,18 +73,55 @@ export async function readReaders(
     ...notes(readers.length > 1 ? 'check' : 'background', !isLeak && `${name} opens with ${shown(readers)}.`),
     ...notes('check', config?.problem),
   ];
-  return isLeak || missing.length > 0 ? { found, step: removalStep(document, unlisted.length > 0, reseal) } : { found };
+  return isLeak || missing.length > 0 ? { found, step: removalStep(document, config, reseal) } : { found };
 }
 
-function removalStep({ path, encryption }: BundleDocument, isUnlisted: boolean, reseal: string | undefined): string {
+/** Keys that open a SOPS bundle, though its rule no longer lists them. */
+export interface RemovedReaders {
+  readonly keys: string;
+  readonly bundle: string;
+  readonly config: string;
+  /** What locks them out, from any folder. */
+  readonly commands: string;
+}
+
+/** The keys that the owner has removed from the bundle's SOPS rule, if the rule differs in no other way. */
+export async function removedReaders(store: BundleStore): Promise<RemovedReaders | undefined> {
+  if (store.directory === undefined) return undefined;
+  const document = await store.readBundle();
+  const { path, readers = [] } = document;
+  const config = await configOf(document);
+  if (config === undefined || addsReaders(config, readers) || lacks(config, readers).length === 0) return undefined;
+  // sops looks for its config from the working directory.
+  const [sops, file] = [`sops --config ${shellQuote(config.path)}`, shellQuote(resolve(path))];
+  return {
+    keys: shown(readers.filter((key) => !config.keys.includes(key))),
+    bundle: path,
+    config: config.path,
+    commands: `${sops} updatekeys --yes ${file} && ${sops} rotate -i ${file}`,
+  };
+}
+
+/** Whether `sops updatekeys` would let another key open the bundle. */
+function addsReaders(config: KeyList | undefined, readers: readonly string[]): boolean {
+  return readers.length > 0 && config !== undefined && config.keys.some((key) => !readers.includes(key));
+}
+
+function removalStep(document: BundleDocument, config: KeyList | undefined, reseal: string | undefined): string {
+  const { path, encryption, readers = [], sopsConfig } = document;
   const when = reseal === undefined ? 'first' : 'before you commit or export';
-  if (encryption === 'age') {
-    const text = `If a key is unsafe, encrypt the bundle again without it ${when}.`;
+  if (encryption === 'age' || addsReaders(config, readers) || config?.problem !== undefined) {
+    const how = encryption === 'age' ? '' : ', as with sops rotate -i --rm-age KEY FILE';
+    const text = `If a key is unsafe, encrypt the bundle again without it ${when}${how}.`;
     return reseal === undefined ? text : `${text} Then run: ${reseal}`;
   }
   const file = shellQuote(basename(path));
-  const commands = [`sops updatekeys ${file}`, `sops rotate -i ${file}`, reseal ?? []].flat().join(' && ');
-  const action = isUnlisted ? 'Remove unlisted keys' : 'If a key is unsafe, drop it from .sops.yaml';
+  const sops = sopsConfig === undefined ? 'sops' : `sops --config ${shellQuote(sopsConfig)}`;
+  const commands = [`${sops} updatekeys ${file}`, `${sops} rotate -i ${file}`, reseal ?? []].flat().join(' && ');
+  const action =
+    lacks(config, readers).length > 0
+      ? 'Remove unlisted keys'
+      : `If a key is unsafe, drop it from ${config?.name ?? '.sops.yaml'}`;
   return `${action} ${when}. Beside the bundle, run: ${commands}`;
 }
 
@@ -107,16 +150,17 @@ function lacks(list: KeyList | undefined, readers: readonly string[]): string[] 
   return missing.length > 0 ? [`${shown(missing)} can open the new secrets, though not listed in ${name}.`] : [];
 }
 
-async function configOf({ path, encryption }: BundleDocument): Promise<KeyList | undefined> {
-  const config = encryption === 'sops' ? sopsConfigFor(path) : undefined;
+async function configOf({ path, encryption, sopsConfig }: BundleDocument): Promise<SopsRule | undefined> {
+  const config = encryption === 'sops' ? (sopsConfig ?? sopsConfigFor(resolve(path))) : undefined;
   if (config === undefined) return undefined;
   const name = basename(config);
   try {
     const bytes = await readLimited(config, YAML_LIMITS.bytes);
-    return { name, keys: configuredKeys(bytes, relative(dirname(config), path)) };
+    return { name, path: config, keys: configuredKeys(bytes, nameForRules(config, resolve(path))) };
   } catch (error) {
     return {
       name,
+      path: config,
       keys: [],
       problem: `Ichor cannot compare the recipients with ${config}: ${printable(messageOf(error))}`,
     };

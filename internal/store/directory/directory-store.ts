@@ -5,6 +5,7 @@ import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { changesIn } from '../../rotation/history/changes.ts';
+import { isUnderWay } from '../../rotation/queue.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts';
 import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
@@ -28,6 +29,7 @@ import { credentialPath, EXPORT_MARKER } from '../files/layout.ts';
 import { replacedTalosCa, settlePreviousFiles } from '../files/settle-previous.ts';
 import { readTextFile } from '../files/text-file.ts';
 import { knownCas } from '../known-cas.ts';
+import { readLeaks } from '../leaked-secrets.ts';
 import { readStraysFor } from '../lost-rotation.ts';
 import { whyOutdated } from '../outdated-bundle.ts';
 import type { ClusterStore, KeptKeys } from '../store.ts';
@@ -48,7 +50,9 @@ import {
 } from './operation-files.ts';
 import { createProcesses, type Processes } from './process-identity.ts';
 import { reseal } from './reseal.ts';
+import { dropAbandonedTalosconfig } from './talosconfig-copies.ts';
 import { findTalosconfig, type TalosconfigSearch, talosconfigSource } from './talosconfig-file.ts';
+import { keyGuard } from './tracked-keys.ts';
 import { createWriteLock, type WriteLock } from './write-lock.ts';
 
 /** The options for opening a cluster directory. */
@@ -61,6 +65,10 @@ export interface EmbeddedStoreOptions {
   readonly defaultTalosconfig?: string;
   /** The kubeconfigs that kubectl would use. Searched for the API server's address after the directory's own. */
   readonly defaultKubeconfigs?: readonly string[];
+  /** Whether to open a directory that has lost its bundle, if a spare copy or the last export may restore it. */
+  readonly mayLackBundle?: boolean;
+  /** The user's home directory, which gets a copy of a new talosconfig if the cluster directory is in a work tree. */
+  readonly homeDirectory?: string;
   /** Addresses from the command line. */
   readonly access?: ClusterAccess;
   readonly clock?: Clock;
@@ -107,7 +115,11 @@ export interface EmbeddedStore extends ClusterStore {
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const files = options.files ?? createNodeFileSystem();
   const uid = options.uid ?? process.getuid?.();
-  const found = await inspectDirectory(files, { directory: options.directory, uid });
+  const found = await inspectDirectory(files, {
+    directory: options.directory,
+    uid,
+    mayLackBundle: options.mayLackBundle,
+  });
   const { guardsGit = options.files === undefined } = options;
   const gitNotes = guardsGit ? await reviewGitRules(options.directory, found) : [];
   const plain = found.isEncrypted ? await plainKeyDocuments(files, options.directory) : [];
@@ -165,6 +177,7 @@ class DirectoryStore implements EmbeddedStore {
     };
     this.#bundles = {
       keepsCopy: true,
+      guard: keyGuard(() => this.#forbidsTrackedKeys()),
       files,
       uniqueName,
       directory,
@@ -196,6 +209,7 @@ class DirectoryStore implements EmbeddedStore {
     this.kept = keptKeys({
       store: this,
       at: this.#bundles,
+      home: options.homeDirectory,
       write: (work) => this.#keepOutOfGit().then(() => this.#write(work)),
       withBundle: (path) => new DirectoryStore(options, files, { ...found, bundleName: relative(directory, path) }),
     });
@@ -270,7 +284,10 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   removeRecord() {
-    return this.#asOwner('remove the record', () => removeRecordFile(this.#bundles));
+    return this.#asOwner('remove the record', async () => {
+      await dropAbandonedTalosconfig(this);
+      await removeRecordFile(this.#bundles);
+    });
   }
 
   async replaceBundle(...[expected, replacements]: Parameters<ClusterStore['replaceBundle']>) {
@@ -378,6 +395,11 @@ class DirectoryStore implements EmbeddedStore {
 
   readTalosconfig(): Promise<string> {
     return findTalosconfig(this.#talosconfig);
+  }
+
+  /** A rotation that is under way must be able to save its secrets, because the nodes may use them. */
+  async #forbidsTrackedKeys(): Promise<boolean> {
+    return !(await this.listOperations()).some(isUnderWay) && (await readLeaks(this)).length > 0;
   }
 
   /** Runs a write that requires the cluster lock. */

@@ -13,6 +13,7 @@ import {
   hasOwnIgnoreRules,
   isIgnoredByGit,
   isInOwnersFile,
+  lastAddedPattern,
   makeFolder,
   ownIgnorePatterns,
   settleOwnIgnoreFile,
@@ -24,7 +25,6 @@ import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { credentialPath, isOwnDocument, isUnexportedCopy, LAST_EXPORT, ORIGIN_NAME } from '../files/layout.ts';
 import { isKeyDocument } from '../key-files.ts';
-import type { Inspection } from './modes.ts';
 
 /** What to keep out of git in one directory. */
 export interface GitRules {
@@ -40,7 +40,10 @@ export interface GitRules {
   readonly plain: readonly string[];
 }
 
-type Bundle = Omit<Inspection, 'repairs'>;
+interface Bundle {
+  readonly bundleName: string;
+  readonly isEncrypted: boolean;
+}
 
 /** Matches the fingerprint in the name of a copy. */
 export const ID_PATTERN: string = '?'.repeat(12);
@@ -137,7 +140,7 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
   const inTop = addRules(directory, {
     named: [
       PREVIOUS_PATTERN,
-      ...ownBundle.map((name) => `${name}.kept-${ID_PATTERN}`),
+      ...(isInside ? [keptPattern(bundle.bundleName)] : []),
       ...generationsOf(inUse, ID_PATTERN),
       EXPORT_PATTERN,
       ...BACKUP_PATTERNS.map((pattern) => `**/${pattern}`),
@@ -166,6 +169,16 @@ async function addStoreRules(directory: string, bundle: Bundle, further: readonl
   // The bundle's temporary file is beside it.
   await excludeWhereverMoved(dirname(path), [TEMPORARY_PATTERN]);
   await listForOwner(path);
+}
+
+function keptPattern(bundleName: string): string {
+  return `${gitPattern(bundleName)}.kept-${ID_PATTERN}`;
+}
+
+/** Which of these names a missing bundle had. Only its ignore rule still shows that. */
+export async function formerBundleName(directory: string, names: readonly string[]): Promise<string | undefined> {
+  const pattern = await lastAddedPattern(directory, names.map(keptPattern));
+  return names.find((name) => keptPattern(name) === pattern);
 }
 
 function credentialsIn(directory: string): string[] {

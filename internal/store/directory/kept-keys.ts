@@ -19,6 +19,7 @@ import { encryptionKind, protectionOf, readLastExport, writeLastExport } from '.
 export interface Keeping {
   readonly store: ClusterStore;
   readonly at: BundleFiles;
+  readonly home: KeptKeys['home'];
   /** Runs a write under the write lock, once git ignores the store's files. */
   readonly write: (work: () => Promise<void>) => Promise<void>;
   readonly withBundle: KeptKeys['withBundle'];
@@ -26,10 +27,11 @@ export interface Keeping {
 
 /** The keys that a directory keeps in case its owner's tools write an old bundle back. */
 export function keptKeys(keeping: Keeping): KeptKeys {
-  const { store, at, write, withBundle } = keeping;
+  const { store, at, home, write, withBundle } = keeping;
   const path = bundlePath(at);
   return {
     bundlePath: path,
+    home,
     withBundle,
     copies: () => describeCopies(keeping),
     follow: () => follow(keeping),

@@ -25,7 +25,7 @@ const LastExport = z.object({
 export type LastExport = z.infer<typeof LastExport>;
 
 /** A damaged record counts as none, because the export itself is unaffected. */
-export async function readLastExport(at: BundleFiles): Promise<LastExport | undefined> {
+export async function readLastExport(at: Pick<BundleFiles, 'files' | 'directory'>): Promise<LastExport | undefined> {
   const bytes = await at.files.read(join(at.directory, LAST_EXPORT));
   try {
     const last = bytes && LastExport.parse(JSON.parse(Buffer.from(bytes).toString()));

@@ -2,16 +2,21 @@ import { join } from 'node:path';
 import { encryptionOf } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
+import { isEncrypted as isEncryptedFile } from '../files/document-files.ts';
 import type { FileFacts, StoreFileSystem } from '../files/file-system.ts';
 import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from '../files/layout.ts';
 import { copyPaths } from '../files/unexported-files.ts';
 import { encryptedBundleAdvice } from './encrypted-bundle.ts';
+import { formerBundleName } from './git-guard.ts';
+import { readLastExport } from './last-export.ts';
 
 /** The directory to inspect, and the user who must own its files. */
 export interface ModeOptions {
   readonly directory: string;
   /** The current user's ID; `undefined` on a system without user IDs. */
   readonly uid: number | undefined;
+  /** Whether to accept a directory without a bundle, if a spare copy or the last export may restore it. */
+  readonly mayLackBundle?: boolean | undefined;
 }
 
 /** What opening a cluster directory found. */
@@ -36,7 +41,7 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
     throw new StoreError('missing', directory, 'no such directory. Create it with ichor cluster import');
   if (facts.kind !== 'directory')
     throw new StoreError('foreign', directory, 'is not a directory (symbolic links are not followed)');
-  const bundleName = await bundleNameIn(files, directory);
+  const { bundleName, wasEncrypted } = await bundleIn(files, options);
   await checkOwner(files, options, directory, 0);
   const credentials = [credentialPath(directory, 'talosconfig'), credentialPath(directory, 'kubeconfig')];
   for (const path of credentials) await checkOwner(files, options, path, 0);
@@ -49,7 +54,8 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
   }
   const bundle = join(directory, bundleName);
   await checkOwner(files, options, bundle, 0);
-  const isEncrypted = encryptionOf((await files.read(bundle)) ?? new Uint8Array(), bundle) !== undefined;
+  const isEncrypted =
+    wasEncrypted ?? encryptionOf((await files.read(bundle)) ?? new Uint8Array(), bundle) !== undefined;
   if ((facts.mode & 0o002) !== 0) repairs.push(`every user can write to ${directory}. Use a private directory`);
   // Other users reach a file only through a directory that they may enter.
   const readable = (facts.mode & 0o011) << 2;
@@ -60,13 +66,26 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
   return { bundleName, isEncrypted, repairs };
 }
 
-async function bundleNameIn(files: StoreFileSystem, directory: string): Promise<string> {
-  for (const name of bundleNames(directory)) if ((await look(files, join(directory, name))) !== undefined) return name;
-  const expected = join(directory, topfBundleName(directory) ?? 'secrets.yaml');
+/** `wasEncrypted` is set only for a bundle that is missing. */
+async function bundleIn(
+  files: StoreFileSystem,
+  { directory, mayLackBundle }: ModeOptions,
+): Promise<{ readonly bundleName: string; readonly wasEncrypted?: boolean }> {
+  for (const bundleName of bundleNames(directory))
+    if ((await look(files, join(directory, bundleName))) !== undefined) return { bundleName };
   const [copy, ...others] = await copyPaths({ files, directory });
+  const last = await readLastExport({ files, directory });
+  const former = (copy ?? last) && (await formerBundleName(directory, bundleNames(directory)));
+  const bundleName = former ?? topfBundleName(directory) ?? 'secrets.yaml';
+  if (mayLackBundle && copy !== undefined)
+    return { bundleName, wasEncrypted: isEncryptedFile((await files.read(copy)) ?? new Uint8Array(), copy) };
+  if (mayLackBundle && last !== undefined) return { bundleName, wasEncrypted: last.kind !== 'plain' };
+  const paths = copy === undefined ? last?.path : [copy, ...others].join(' and ');
   const kept =
-    copy && `The keys of a rotation are in ${[copy, ...others].join(' and ')}. Copy that file to the bundle's place`;
-  throw missingBundle(expected, kept ?? (await encryptedBundleAdvice(files, directory)));
+    paths &&
+    `The keys of a rotation are in ${paths}. If no control plane answers, copy that file to the bundle's place`;
+  const encrypted = copy === undefined ? await encryptedBundleAdvice(files, directory) : undefined;
+  throw missingBundle(join(directory, bundleName), encrypted ?? kept);
 }
 
 async function checkOwner(files: StoreFileSystem, options: ModeOptions, path: string, levels: number): Promise<void> {

@@ -5,11 +5,16 @@ import type { StoreFileSystem } from './file-system.ts';
 /** Matches the temporary files of atomic writes. The process that takes the lock removes any that were left behind. */
 const TEMPORARY = /^\..+\.[0-9a-f]{16}\.tmp$/;
 
+/** Rejects if this content must not be written to a file that git may track. */
+export type KeyGuard = (path: string, bytes: Uint8Array) => Promise<void>;
+
 /** What a write needs: the file system, and file names that no other process uses. */
 export interface WriteMeans {
   readonly files: StoreFileSystem;
   /** Sixteen hexadecimal digits, new at each call. */
   readonly uniqueName: () => string;
+  /** Absent where git cannot see the files. */
+  readonly guard?: KeyGuard | undefined;
 }
 
 /**
@@ -23,9 +28,13 @@ export async function replaceFile(means: WriteMeans, path: string, bytes: Uint8A
   await placeFile(means, { path, bytes, place: (temporary) => means.files.rename(temporary, path) });
 }
 
-/** As {@link replaceFile}, for a file that the user created: it keeps its mode. */
+/**
+ * As {@link replaceFile}, for a file that the user created: it keeps its mode. Git must ignore every other file with
+ * plain keys, so only this write can bring one into a tracked file.
+ */
 export async function replaceUserFile(means: WriteMeans, path: string, bytes: Uint8Array): Promise<void> {
   const { files } = means;
+  await means.guard?.(path, bytes);
   const mode = (await files.facts(path))?.mode ?? 0o600;
   await placeFile(means, {
     path,

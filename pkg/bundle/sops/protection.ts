@@ -1,6 +1,6 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { devNull, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type Mapping, parseDocuments, plainValue } from '../../yaml/index.ts';
 import { BundleError } from '../error.ts';
@@ -38,6 +38,7 @@ export async function openSops(bytes: Uint8Array, path: string, options: SopsOpt
       kind: 'sops',
       byPassphrase: false,
       readers: sopsReaders(file, path),
+      sopsConfig: options.env?.SOPS_CONFIG ? resolve(options.env.SOPS_CONFIG) : undefined,
       reseal: sealAs({ ...file, rules: rulesOf(file) }),
       sealYaml: sealAs({ ...allValues, isBinary: false }),
       seal: sealAs({ ...allValues, isBinary: true }),

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { decodeText, fieldAt, isMapping, listAt, parseYaml, stringAt } from '../../yaml/index.ts';
 
 /** The fields of a creation rule or a key group that list keys. */
@@ -41,7 +41,13 @@ export function sopsConfigFor(path: string): string | undefined {
   return dirname(path) === path ? undefined : sopsConfigFor(dirname(path));
 }
 
-/** The keys of the first rule in a `.sops.yaml` that matches a path relative to it. Throws if the file is invalid. */
+/** What sops matches a rule against: a file's path below the config's folder, or else its absolute path. */
+export function nameForRules(config: string, path: string): string {
+  const folder = join(dirname(config), sep);
+  return path.startsWith(folder) ? path.slice(folder.length) : path;
+}
+
+/** The keys of the first rule in a `.sops.yaml` that matches a name. Throws if the file is invalid. */
 export function configuredKeys(config: Uint8Array, name: string): string[] {
   const rules = listAt(parseYaml(decodeText(config)), 'creation_rules');
   return keysOfRule(rules.find((rule) => goRegExp(stringAt(rule, 'path_regex') ?? '').test(name)));

@@ -4,13 +4,14 @@ import { expect, it } from 'vitest';
 import { resultOf } from '../../../internal/server/result.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { createEnvelope } from '../../../pkg/bundle/index.ts';
+import { aFolder } from '../../builders/cli.ts';
 import { aCaCluster } from '../../simulation/sample/ca-cluster.ts';
 import { exited } from '../../simulation/sample/cli-cluster.ts';
 import { describeReal } from '../../support/real.ts';
 import { output, run } from '../../support/run.ts';
 import { aSopsUser, type SopsUser } from '../../support/sops.ts';
 
-const [owner, departed] = [await aSopsUser(), await aSopsUser()];
+const [owner, departed, stranger] = [await aSopsUser(), await aSopsUser(), await aSopsUser()];
 const guide = readFileSync(new URL('../../../docs/guides/leaked-secrets.md', import.meta.url), 'utf8');
 const BUNDLE = 'prod/secrets.sops.yaml';
 const TOKEN = 'cluster rotate --dir prod --only talos-token';
@@ -93,12 +94,81 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     expect(second).toContain('sops updatekeys secrets.sops.yaml && sops rotate -i secrets.sops.yaml\n');
   });
 
+  it('stops a leak response once the rule lacks it, until the printed commands have run', async () => {
+    const { run, sh, allow, commit, openTo } = await aRepository();
+    allow(owner);
+    const respond = 'cluster rotate --dir prod --all --compromised --yes --follow';
+
+    const refused = await run(respond);
+
+    exited(refused, 'refused');
+    expect(refused.stderr).toContain(`${short(departed)} would open the new secrets`);
+    expect(await sh('git diff --name-only')).toBe('.sops.yaml\n');
+    expect(exited(await run('cluster status --dir prod --check'), 'check-failed')).toMatch(/leaked.*updatekeys/s);
+    await sh(`cd /; ${/Run: (sops .*)/.exec(refused.stderr)[1]}`);
+    exited(await run(respond));
+    await commit();
+    expect(await openTo(departed)).toEqual([]);
+    expect(await openTo(owner)).toHaveLength(9);
+  });
+
+  it('stops a leak response behind another rotation, which then ends as usual', async () => {
+    const { run, sh, allow, commit, openTo } = await aRepository();
+    exited(await run('cluster rotate --dir prod --only talos,talos-token --yes'), 'handoff');
+    allow(owner);
+    const respond = 'cluster rotate --dir prod --all --compromised --yes --follow';
+
+    const refused = await run(respond);
+    exited(refused, 'refused');
+    await sh(/Run: (sops .*)/.exec(refused.stderr)[1]);
+    exited(await run(respond));
+
+    await commit();
+    expect(await openTo(departed)).toEqual([]);
+  });
+
+  it('stops neither the resume nor the abort of a leak response', async () => {
+    const { run, allow } = await aRepository();
+    const respond = 'cluster rotate --dir prod --only talos --compromised --yes';
+    exited(await run(respond), 'handoff');
+    allow(owner);
+
+    exited(await run(respond), 'handoff');
+    exited(await run('operation abort --dir prod --yes'));
+  });
+
+  it('is looked for in the config that SOPS_CONFIG names', async () => {
+    using folder = aFolder();
+    const config = join(folder.path, 'team rules.yaml');
+    writeFileSync(config, `creation_rules: [{path_regex: ^/.*/prod/, age: ${owner.recipient}}]`);
+    const { run, sh } = await aRepository({ env: { ...owner.env, SOPS_CONFIG: config } });
+
+    const refused = await run(`${TOKEN} --compromised --yes`);
+    exited(refused, 'refused');
+    await sh(/Run: (sops .*)/.exec(refused.stderr)[1]);
+
+    expect(exited(await run(`${TOKEN} --compromised --yes`))).toContain(`open with ${short(owner)}.`);
+  });
+
   it.each([
-    ['listed', [owner, departed]],
-    ['unlisted', [owner]],
-  ])("is removed before the push, on a summary's last screen, when it is %s", async (_, users) => {
-    const { run, allow } = await aRepository({ isTerminal: true, size: { columns: 80, rows: 24 } });
+    ['instead', [owner, stranger]],
+    ['as well', [owner, departed, stranger]],
+  ])('gets a warning without updatekeys if the rule lists another key %s', async (_, users) => {
+    const { run, sh, allow } = await aRepository();
     allow(...users);
+
+    const said = exited(await run(`${TOKEN} --compromised --yes`));
+
+    expect(said).toContain(
+      `opens with ${short(owner)}, ${short(departed)}, but its rule in .sops.yaml lists ${users.map(short).join(', ')}.`,
+    );
+    expect(said).not.toContain('updatekeys');
+    await sh(/sops rotate .*FILE/.exec(said)[0].replace('KEY', departed.recipient).replace('FILE', BUNDLE));
+    expect(await sh(`cat ${BUNDLE}`)).not.toContain(departed.recipient);
+  });
+
+  it("is removed before the push, on a summary's last screen", async () => {
+    const { run } = await aRepository({ isTerminal: true, size: { columns: 80, rows: 24 } });
 
     const said = exited(await run('cluster rotate --dir prod --all --compromised --yes --follow'));
 

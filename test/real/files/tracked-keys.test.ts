@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { CHECK, exited, failedChecksOf } from '../../simulation/sample/cli-cluster.ts';
@@ -9,11 +9,14 @@ import { aSopsUser } from '../../support/sops.ts';
 
 const owner = await aSopsUser();
 const RESPONSE = 'cluster rotate --only talos-token --compromised --settle 1s';
+const SEAL = `sops encrypt -i --age ${owner.recipient}`;
+const PASSED = { exposed: [], others: [] };
 const NEW_TOKEN = 'abcdef.0123456789abcdef';
 
 /** A simulated cluster whose directory is a repository, with a bundle to rotate to in `next.yaml`. */
 async function aRepository(tracked: string, before = 'true') {
-  const cluster = await anOwnersDirectory({ openStore: openEmbeddedStore, env: owner.env });
+  const env: Record<string, string> = { ...owner.env };
+  const cluster = await anOwnersDirectory({ openStore: openEmbeddedStore, env });
   const sh = (line: string) => output('sh', ['-ec', line], { cwd: cluster.path, env: owner.env });
   const bundle = readFileSync(cluster.at('secrets.yaml'), 'utf8');
   writeFileSync(cluster.at('next.yaml'), bundle.replace(/ token: .*/, ` token: ${NEW_TOKEN}`));
@@ -21,13 +24,16 @@ async function aRepository(tracked: string, before = 'true') {
     sh(`git add -f ${names}; git -c user.name=t -c user.email=t@example.com commit -qm a`);
   await sh(`git init -q; ${before}`);
   await track(tracked);
+  Object.assign(env, { TALOSCONFIG: cluster.at('my-talos'), KUBECONFIG: cluster.at('my-kube') });
   return { ...cluster, sh, track };
 }
 
-const filtered = (name: string) =>
-  `echo '*.yaml filter=${name}' >.gitattributes; git config filter.${name}.clean base64`;
+const filtered = (name: string, command = `age -r ${owner.recipient}`) =>
+  `echo '*.yaml filter=${name}' >.gitattributes; git config filter.${name}.clean '${command}'`;
+const cureIn = (text: string) =>
+  `${/Run: (git .*)/.exec(text)?.[1]}; git -c user.name=t -c user.email=t@example.com commit -qm b`;
 
-describeReal('a leak response in a git repository', { programs: ['git', 'sops'] }, () => {
+describeReal('a leak response in a git repository', { programs: ['git', 'sops', 'age'] }, () => {
   it('records the leak, and starts only after its command has untracked the plain files', async () => {
     const { run, sh, configs } = await aRepository('secrets.yaml talosconfig');
     const line = 'cluster rotate --only talos,talos-token --compromised --settle 1s --yes --follow';
@@ -47,13 +53,37 @@ describeReal('a leak response in a git repository', { programs: ['git', 'sops'] 
     ['a plain bundle', 'secrets.yaml', 'true', 'refused'],
     ['a bundle under LFS', 'secrets.yaml', filtered('lfs'), 'refused'],
     ['a filter that the clone lacks', 'secrets.yaml', "echo '*.yaml filter=crypt' >.gitattributes", 'refused'],
+    ['a filter that fails', 'secrets.yaml', filtered('crypt', 'false'), 'refused'],
+    ['a filter that changes nothing', 'secrets.yaml', filtered('crypt', 'cat'), 'refused'],
+    ['a filter that only reformats', 'secrets.yaml', filtered('crypt', 'fold -w 20'), 'refused'],
+    ['a filter that hides one key', 'secrets.yaml', filtered('crypt', 'grep -v token'), 'refused'],
     ['a bundle under a filter', 'secrets.yaml', filtered('crypt'), 'ok'],
-    ['an encrypted bundle', 'secrets.yaml', `sops encrypt -i --age ${owner.recipient} secrets.yaml`, 'ok'],
+    ['an encrypted bundle', 'secrets.yaml', `${SEAL} secrets.yaml`, 'ok'],
+    [
+      'SOPS rules that leave the tokens plain',
+      'secrets.yaml',
+      `${SEAL} --encrypted-regex '^key$' secrets.yaml`,
+      'refused',
+    ],
     ['a talosconfig that gets no new key', 'talosconfig', 'true', 'ok'],
   ] as const)('with %s', async (_, tracked, before, exit) => {
     const { run } = await aRepository(tracked, before);
 
     exited(await run(`${RESPONSE} --dry-run`), exit);
+  });
+
+  it.each([
+    ['talos', 'kubeconfig'],
+    ['kubernetes', 'talosconfig'],
+  ])('for the %s CA is refused for a tracked %s, which its hand-off renews too', async (target, name) => {
+    const { run, ok, track } = await aRepository('next.yaml');
+    await ok('cluster credentials');
+    await track(name);
+
+    const refused = await run(`cluster rotate --only ${target} --compromised --dry-run`);
+
+    exited(refused, 'refused');
+    expect(refused.stdout + refused.stderr).toContain(`--cached -- ${name}`);
   });
 
   it.each(['next.yaml', 'link.yaml'])('takes no keys from the tracked %s, and advises only new ones', async (name) => {
@@ -85,5 +115,104 @@ describeReal('a leak response in a git repository', { programs: ['git', 'sops'] 
       expect.stringContaining('secrets.yaml'),
       expect.stringContaining('next.yaml'),
     ]);
+  });
+});
+
+describeReal('a cluster that has had a leak', { programs: ['git', 'sops', 'age'] }, () => {
+  async function responded(before?: string) {
+    const repository = await aRepository('next.yaml', before);
+    await repository.rotate('talos-token,bootstrap-token,cluster-identity --compromised');
+    return repository;
+  }
+
+  it.each([
+    ['on one line', 'true'],
+    ['in block scalars', String.raw`sed -i -E 's/^( +)key: (.*)/\1key: >-\n\1  \2/' secrets.yaml`],
+  ])('restores no key into a tracked bundle with keys %s, until the cure of the status has run', async (_, format) => {
+    const { run, ok, sh, at, rotate, remember, track } = await responded(format);
+    const revert = remember();
+    await rotate('talos');
+    revert();
+    await track('secrets.yaml talosconfig');
+
+    exited(await run('cluster credentials'), 'refused');
+
+    expect(await sh('git status --porcelain --untracked-files=no')).toBe('');
+    await sh(cureIn((await run('cluster status')).stdout));
+    await ok('cluster credentials');
+    expect(failedChecksOf(await run(CHECK))).toEqual(PASSED);
+    expect(existsSync(at('kubeconfig'))).toBe(true);
+  });
+
+  it('renews no tracked credential, but completes a hand-off and aborts', async () => {
+    const { run, ok, sh, track } = await responded();
+    const changed = () => sh('git status --porcelain --untracked-files=no');
+    exited(await run('cluster rotate --only talos --settle 1s --yes'), 'handoff');
+    await track('talosconfig');
+    await ok('cluster credentials --acknowledge --yes');
+    expect(await changed()).toContain('talosconfig');
+    await ok('operation abort --yes');
+    await sh(`sed -i '/ crt:/d; / key:/d' talosconfig`);
+    await track('talosconfig');
+
+    const refused = await run('cluster credentials');
+
+    exited(refused, 'refused');
+    expect(await changed()).toBe('');
+    await sh(cureIn(refused.stderr));
+    await ok('cluster credentials');
+  });
+
+  it.each([
+    ['its own list', 'true'],
+    ["only the cluster's list", 'rm -r documents operations'],
+  ])('starts no ordinary rotation into a tracked bundle, by %s', async (_, forget) => {
+    const { run, sh, rotate, track } = await responded();
+    await sh(forget);
+    await track('secrets.yaml');
+
+    const refused = await run('cluster rotate --only talos-token --settle 1s --yes');
+
+    exited(refused, 'refused');
+    await sh(cureIn(refused.stderr));
+    await rotate('talos-token');
+  });
+
+  it('fails the check while git tracks a current key', async () => {
+    const { run, ok, sh, track } = await responded();
+    await ok('cluster bundle-export --to saved.yaml');
+    await sh('cp talosconfig my-talos');
+    const names = ['my-talos', 'saved.yaml', 'secrets.yaml', 'talosconfig'];
+    await track(names.join(' '));
+
+    const checked = await run('cluster status --check');
+
+    exited(checked, 'check-failed');
+    expect(/Check failed: git tracks (.*) with/.exec(checked.stdout)?.[1].split(', ').sort()).toEqual(names);
+    expect(checked.stdout).not.toMatch(/leaked|exposed/i);
+    await sh(cureIn(checked.stdout));
+    expect(failedChecksOf(await run(CHECK))).toEqual(PASSED);
+  });
+
+  it('passes the check with a filter that encrypts, and with a key that was replaced', async () => {
+    const { run, sh, rotate, track } = await responded(filtered('crypt'));
+    await track('secrets.yaml');
+    await sh('cp talosconfig my-talos');
+    await track('my-talos');
+
+    await rotate('talos');
+
+    expect(failedChecksOf(await run(CHECK))).toEqual(PASSED);
+  });
+
+  it('differs from one without a leak, where all of that only warns', async () => {
+    const { ok, rotate, remember, recover } = await aRepository('secrets.yaml talosconfig');
+    const revert = remember();
+    await rotate('talos');
+    revert();
+
+    await recover();
+
+    expect(await ok('cluster status --check')).toMatch(/Warning: git tracks .*secrets.yaml/);
   });
 });

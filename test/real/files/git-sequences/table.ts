@@ -26,6 +26,7 @@ export const STEPS = {
     KUBECONFIG=.kube/config TALOSCONFIG=.talos/config ichor cluster credentials --dir "$DIR" --merge
     ls .kube/config.backup-* .talos/config.backup-*`,
   encrypt: 'sops encrypt -i --age "$TO" "$DIR/secrets.yaml"',
+  'encrypt only the CA keys': `sops encrypt -i --age "$TO" --encrypted-regex '^key$' "$DIR/secrets.yaml"`,
   'save with spaces and CRLF': `sed -i 's/$/ \\r/' "$DIR/.gitignore"`,
   'add a rule': 'echo worker.yaml >>"$DIR/.gitignore"',
   'leak the bundle': `git add -f "$DIR/secrets.yaml"; git commit -qm leak
@@ -33,6 +34,14 @@ export const STEPS = {
   'try a leak response': `${RESPOND} || test $? = 4`,
   'untrack the bundle': 'git rm -q --cached "$DIR/secrets.yaml"; git commit -qm untrack',
   'respond to the leak': RESPOND,
+  'keep a branch that tracks it': 'git branch -f old',
+  'check out that branch': 'git checkout -q old',
+  'try a restore': 'ichor cluster credentials --dir "$DIR" 2>"$SAVED/refusal" || test $? = 4',
+  'follow the refusal': `eval "$(sed -n 's/.*Run: git/git/p' "$SAVED/refusal")"; git commit -qm untrack`,
+  'filter without encrypting': `echo 'secrets.yaml filter=crypt' >.gitattributes; git config filter.crypt.clean cat`,
+  'break the filter': 'git config filter.crypt.clean false',
+  'rebase the removal': 'git rebase -q --force-rebase HEAD~; test ! -e "$DIR/secrets.yaml"',
+  'restore the missing bundle': 'ichor cluster credentials --dir prod',
   'commit the rules': `git add -f "$DIR/.gitignore"; ${COMMIT}`,
 
   init: `git init -qb main; ${START}`,
@@ -58,6 +67,9 @@ export type Step = keyof typeof STEPS;
 
 const IN_PLACE: Step[] = ['commit', 'clean', 'stash', 'reset', 'go back to the start', 'commit on a branch'];
 const ANY: Step[] = [...IN_PLACE, 'rename', 'rename on a branch'];
+
+const LEAKED: Step[] = ['init', 'import', 'leak the bundle'];
+const RESPONDED: Step[] = [...LEAKED, 'keep a branch that tracks it', 'untrack the bundle', 'respond to the leak'];
 
 /** Starting points, each with the git commands that may follow it. */
 export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
@@ -106,4 +118,10 @@ export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
   // These come last, because a leak response outdates the saved directories.
   [['init', 'import', 'leak the bundle', 'try a leak response'], ['commit']],
   [['init', 'import', 'leak the bundle', 'untrack the bundle', 'respond to the leak'], IN_PLACE],
+  [['init', 'import', 'encrypt only the CA keys', 'leak the bundle', 'try a leak response'], ['commit']],
+  [[...LEAKED, 'filter without encrypting', 'try a leak response'], ['commit']],
+  [[...LEAKED, 'filter without encrypting', 'break the filter', 'try a leak response'], ['commit']],
+  [[...RESPONDED, 'check out that branch', 'try a restore'], ['commit']],
+  [[...RESPONDED, 'check out that branch', 'try a restore', 'follow the refusal', 'get credentials'], IN_PLACE],
+  [[...RESPONDED, 'export', 'rebase the removal', 'restore the missing bundle'], IN_PLACE],
 ];
