@@ -14,3 +14,6 @@ spec:
     - schedule: 0 4 * * SUN
       duration: 3h
   timeZone: Europe/Berlin
+  export:
+    # Your age public keys. If the controller runs in prod, its snapshots depend on this export.
+    recipients: [age1...]

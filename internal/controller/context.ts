@@ -7,6 +7,7 @@ import type { LogPace } from '../operations/workloads/log-pace.ts';
 import type { Settings } from '../rotation/context.ts';
 import type { Management, ObjectName } from '../store/kubernetes/index.ts';
 import type { Logger } from '../telemetry/index.ts';
+import type { ReadingDemand } from './cluster/demand.ts';
 import type { EventRecorder } from './events.ts';
 import type { Informer } from './informer.ts';
 import type { Leases } from './leases.ts';
@@ -44,6 +45,7 @@ export interface ControllerContext extends ControllerOptions {
   readonly events: EventRecorder;
   readonly registry: Registry;
   readonly logPace: LogPace;
+  readonly demand: ReadingDemand;
 }
 
 /** One control loop. It runs on every replica, once the shared caches are filled. */

@@ -4,6 +4,7 @@ import { TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION } from '../../api/v1alpha
 import { isKubeError } from '../../pkg/kube/index.ts';
 import { LogPace } from '../operations/workloads/log-pace.ts';
 import { StaleOperationError } from '../store/index.ts';
+import { createReadingDemand } from './cluster/demand.ts';
 import { clusterReconciler } from './cluster/reconciler.ts';
 import { staleStatusReconciler } from './cluster/stale-status.ts';
 import type { ControllerContext, ControllerOptions, Reconciler } from './context.ts';
@@ -63,6 +64,7 @@ export function startController(options: ControllerOptions): Controller {
     events: createEventRecorder(client, options),
     registry: new Registry(),
     logPace: new LogPace(),
+    demand: createReadingDemand(clock),
   };
   const queues = new Map<string, WorkQueue>();
   const crds = startCrdCheck(context);

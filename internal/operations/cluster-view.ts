@@ -173,7 +173,8 @@ export function createClusterView({ store, connections, clock, endpoints: given,
       return kubeletsSignedBy(bundle.kubernetes.certificate, { connections: session.connections, machines });
     },
     async observe(operation, source) {
-      return (await observeOperation({ ports, session, identities, memory, operation, source })).observation;
+      const endpoints = given?.map(addressOfEndpoint);
+      return (await observeOperation({ ports, session, identities, memory, operation, source, endpoints })).observation;
     },
     [Symbol.dispose]: () => session.close(),
   };

@@ -52,6 +52,8 @@ export interface ObservedCluster {
   readonly keyReplacedBy?: string | undefined;
   /** Whether the KMS plugin now reports a key other than the one that the objects in etcd were last verified with. */
   readonly kmsKeyChanged?: boolean | undefined;
+  /** Why no export would open the cluster's snapshots after the policy has rotated its encryption key. */
+  readonly exportProblem?: string | undefined;
   /** In a pair: whether the cluster is the Active or the Standby, and the name under which it reports to the other. */
   readonly side?: { readonly role: PairRole; readonly member: string } | undefined;
   /** In a pair: the encryption keys on the cluster's nodes, if they could be read. */

@@ -1,18 +1,26 @@
 import type { EtcdEntry } from '../../pkg/etcd/index.ts';
+import type { ConfigMapObject } from '../../pkg/kube/index.ts';
 import { databaseOf } from './etcd-disk.ts';
 import { restorable } from './etcd-recovery.ts';
 import { snapshotOf } from './etcd-snapshot.ts';
 import { etcdKeyOf, storedObjects } from './kube/at-rest.ts';
+import type { StoredObject } from './kube/storage.ts';
 import type { SimMachine } from './machine.ts';
-import { storedValue } from './stored-value.ts';
+import { configMapValue, storedValue } from './stored-value.ts';
 import type { World } from './world.ts';
 
-/** The keys in the simulated etcd. Every value is the same placeholder object. */
+/** The keys in the simulated etcd. Every value but a ConfigMap is the same placeholder object. */
 export function etcdEntries(world: World): EtcdEntry[] {
   return storedObjects(world).map((object) => ({
     key: etcdKeyOf(object),
-    value: storedValue(etcdKeyOf(object), object.key),
+    value: storedValue(etcdKeyOf(object), object.key, contentOf(world, object)),
   }));
+}
+
+function contentOf({ kubernetes }: World, { resource, namespace, name }: StoredObject): Buffer | undefined {
+  if (resource.plural !== 'configmaps') return undefined;
+  const object: ConfigMapObject | undefined = kubernetes.storage.find(resource, namespace, name);
+  return configMapValue(object?.data ?? {});
 }
 
 /**

@@ -19,16 +19,15 @@ const MAGIC = 'k8s\0';
 /** Field numbers in the messages of Kubernetes. */
 const ENVELOPE = { raw: 2 };
 const SECRET = { metadata: 1, data: 2, type: 3 };
+const CONFIG_MAP = { data: 2 };
 const METADATA = { name: 1, namespace: 3, labels: 11, owners: 13 };
 const OWNER = { apiVersion: 5 };
 const MAP_ENTRY = { key: 1, value: 2 };
 
 /** Decodes a Secret from etcd. `undefined` if `key` does not open it, as with a KMS, or it is not stored as protobuf. */
 export function readStoredSecret(entry: EtcdEntry, key: EncryptionKey | undefined): SecretContent | undefined {
-  const plain = Buffer.from((key && decrypt([key], entry)?.plaintext) ?? entry.value);
-  if (plain.toString('latin1', 0, MAGIC.length) !== MAGIC) return undefined;
   try {
-    const secret = bytesField(plain.subarray(MAGIC.length), ENVELOPE.raw);
+    const secret = objectIn(entry, key);
     const metadata = bytesField(secret, SECRET.metadata);
     const name = `${textField(metadata, METADATA.namespace)}/${textField(metadata, METADATA.name)}`;
     if (!entry.key.endsWith(`/${name}`)) return undefined;
@@ -42,6 +41,23 @@ export function readStoredSecret(entry: EtcdEntry, key: EncryptionKey | undefine
   } catch {
     return undefined;
   }
+}
+
+/** One value of a ConfigMap in etcd. `undefined` as for {@link readStoredSecret}, or if there is no such value. */
+export function readConfigMapValue(entry: EtcdEntry, key: EncryptionKey | undefined, name: string): string | undefined {
+  try {
+    const data = repeatedField(objectIn(entry, key), CONFIG_MAP.data);
+    const found = data.find((each) => textField(each, MAP_ENTRY.key) === name);
+    return found && textField(found, MAP_ENTRY.value);
+  } catch {
+    return undefined;
+  }
+}
+
+function objectIn(entry: EtcdEntry, key: EncryptionKey | undefined): Buffer {
+  const plain = Buffer.from((key && decrypt([key], entry)?.plaintext) ?? entry.value);
+  if (plain.toString('latin1', 0, MAGIC.length) !== MAGIC) throw new TypeError('not a protobuf object');
+  return bytesField(plain.subarray(MAGIC.length), ENVELOPE.raw);
 }
 
 function textField(message: Buffer, number: number): string {

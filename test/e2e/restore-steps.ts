@@ -18,9 +18,14 @@ export async function recoverFromBackup(cluster: TalosCluster, ichor: Ichor, bac
   for (const plane of cluster.controlPlanes) await plane.powerOff();
   // These files hold keys, so they stay out of the cluster directory, which the tests scan for keys.
   await using folder = await folderOf({});
-  const [snapshot, current] = [join(folder.path, 'restore.db'), join(folder.path, 'current.yaml')];
-  const patch = `${snapshot}.patch.yaml`;
-  const said = await ichor(`etcd backup decrypt ${backup} --to ${snapshot}`);
+  const snapshot = join(folder.path, 'restore.db');
+  await recoverFromSnapshot(cluster, ichor, snapshot, await ichor(`etcd backup decrypt ${backup} --to ${snapshot}`));
+}
+
+/** The same from step 3 on, for control planes that are off. `said` is the output of `etcd backup decrypt`. */
+export async function recoverFromSnapshot(cluster: TalosCluster, ichor: Ichor, snapshot: string, said: string) {
+  await using folder = await folderOf({});
+  const [current, patch] = [join(folder.path, 'current.yaml'), `${snapshot}.patch.yaml`];
   await ichor(`cluster bundle-export --format talosctl --to ${current}`);
   await copyFile(current, cluster.secretsFile);
   const generated = await regenerateConfiguration(cluster.directory, [patch]);
@@ -49,4 +54,9 @@ export async function readSecrets(cluster: TalosCluster): Promise<Record<string,
   const get = ['get', 'secrets', '-A', '--field-selector', 'type!=bootstrap.kubernetes.io/token', '-o', 'json'];
   const { items } = JSON.parse(succeeded('kubectl get secrets', await cluster.kubectl(get)));
   return Object.fromEntries(items.map(({ metadata, data }) => [`${metadata.namespace}/${metadata.name}`, data]));
+}
+
+/** The Secrets that a test created. */
+export async function ownersSecrets(cluster: TalosCluster): Promise<unknown[]> {
+  return Object.entries(await readSecrets(cluster)).filter(([name]) => name.startsWith('default/'));
 }

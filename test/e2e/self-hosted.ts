@@ -9,6 +9,7 @@ import { output } from '../support/run.ts';
 import { succeeded } from '../talos/clients.ts';
 import { type ClusterOptions, type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { KUBE_PROXY_PATCH, masqueradePods } from '../talos/kube-proxy.ts';
+import { startIchor } from './ichor-process.ts';
 
 export const NAMESPACE = 'ichor-system';
 
@@ -44,6 +45,14 @@ export async function installChart(cluster: TalosCluster, values: object): Promi
   ).catch(async (error: Error) => {
     throw new Error(`${error.message}\n${await describePods(cluster)}`);
   });
+}
+
+/** Runs an ichor command line with this home directory, and returns its output. It must exit with `code`. */
+export async function runIchor(home: string, line: string, code = 0): Promise<string> {
+  const running = startIchor(line.split(' '), { home, echo: true });
+  const ended = await running.ended;
+  if (ended !== code) throw new Error(`ichor ${line} exited with code ${ended}, not ${code}:\n${running.output()}`);
+  return running.output();
 }
 
 /** Collects diagnostics for a controller that is not ready. The controller reaches the API through kube-proxy. */

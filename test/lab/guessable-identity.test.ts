@@ -5,7 +5,9 @@ import { offerBackup } from '../../internal/cli/rotate/offers.ts';
 import { createConnections } from '../../internal/engine/index.ts';
 import { newBlueprint, placementsOf } from '../../internal/lab/blueprint.ts';
 import { startLab } from '../../internal/lab/index.ts';
+import { afterBundleChange } from '../../internal/rotation/owner-steps/afterwards.ts';
 import { openEmbeddedStore } from '../../internal/store/index.ts';
+import { readBundleFacts } from '../../internal/store/owner-steps.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { clusterIdentity } from '../../pkg/pki/index.ts';
 import { aFolder, runInProcess } from '../builders/cli.ts';
@@ -34,6 +36,13 @@ describeReal('a cluster whose identity could be guessed', { loopback: true }, ()
 
     expect(backup.code).toBe(4);
     expect(backup.stderr).toMatch(/cluster\.secret.*talosctl etcd snapshot.*--only cluster-identity/s);
+    expect(backup.stderr).toContain(`ichor cluster rotate --only cluster-identity --dir ${folder.path}\n`);
+    const plan = await runInProcess(['cluster', 'rotate', '--only', 'talos-token', '--dry-run'], options);
+    const afterwards = afterBundleChange(await readBundleFacts(store));
+    for (const advice of [plan.stdout, JSON.stringify(afterwards)]) {
+      expect(advice).toContain('talosctl etcd snapshot');
+      expect(advice).not.toContain('etcd backup now');
+    }
     expect(offer).not.toHaveBeenCalled();
     expect(await readdir(folder.path)).not.toContain('backups');
   });

@@ -21,6 +21,8 @@ export const POLICY_REASONS = {
     'Nothing starts while a cluster is blocked, or a workload fails on the canary. Fix that cluster or remove it from the policy, and the rollout continues.',
   PolicyActionFailed:
     'The controller could not write an operation, a seed bundle or an export. Fix what the message names; it retries.',
+  ExportRequired:
+    "The policy skips the encryption key of the controller's own cluster, because no export would open later etcd snapshots. Do what the message says.",
   RoleConflict:
     'Both sides of the pair are Active, or neither is. Check the standby marker on each. If one side is lost for good, delete its report ConfigMap, first where its own policy is and then on this side.',
   KeyCheckMismatch:

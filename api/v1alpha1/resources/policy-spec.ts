@@ -164,6 +164,8 @@ export const RotationPolicySpec = z.object({
         .describe('age public keys.'),
     })
     .optional()
-    .describe('Writes the encrypted bundle to the Secret `CLUSTER-export` after each rotation.'),
+    .describe(
+      "Writes the encrypted bundle to the Secret `CLUSTER-export` after each rotation, and in the controller's own cluster to a ControllerRevision.",
+    ),
 });
 export type RotationPolicySpec = z.infer<typeof RotationPolicySpec>;

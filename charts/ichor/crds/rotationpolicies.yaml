@@ -467,7 +467,7 @@ spec:
                       maxLength: 32
                       pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
                 export:
-                  description: Writes the encrypted bundle to the Secret `CLUSTER-export` after each rotation.
+                  description: Writes the encrypted bundle to the Secret `CLUSTER-export` after each rotation, and in the controller's own cluster to a ControllerRevision.
                   type: object
                   required:
                     - recipients

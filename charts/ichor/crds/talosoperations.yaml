@@ -1090,7 +1090,7 @@ spec:
                           type: string
                           format: date-time
                     staleWorkloads:
-                      description: Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each.
+                      description: Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each. Issuing waits for those in awaited.
                       type: object
                       required:
                         - total
@@ -1119,6 +1119,16 @@ spec:
                                 type: string
                               procedure:
                                 type: string
+                        awaited:
+                          maxItems: 200
+                          type: array
+                          items:
+                            type: string
+                        released:
+                          maxItems: 200
+                          type: array
+                          items:
+                            type: string
                     stoppedWorkload:
                       description: The workload that was taken down last. No other goes down until it is back.
                       type: object

@@ -6,6 +6,7 @@ import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { keyLabel } from '../../operations/backup/backup-keys.ts';
 import {
   deleteBackup,
+  exportPath,
   type ListedBackup,
   listBackups,
   movedBackup,
@@ -27,11 +28,12 @@ import { type Invocation, text } from '../command.ts';
 import { countOption } from '../count-option.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { checkName } from '../export/export-bundle.ts';
-import { type OpenedTarget, openTarget } from '../open-target.ts';
+import { type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { withNewestKeys } from '../outdated-bundle.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { announceActivity } from '../progress/activity.ts';
 import { textTable } from '../text-table.ts';
+import { importAdvice, missingKeysAdvice } from './missing-keys.ts';
 
 function keysText(keys: readonly NeededKey[]): string {
   return keys.map(keyLabel).join(', ') || 'none';
@@ -68,7 +70,8 @@ export async function backupNow(invocation: Invocation): Promise<ExitName> {
 
   for (const line of await setAsideDamaged(store)) output.say(line);
   const { onActivity } = announceActivity(environment);
-  const backup = await takeBackup({ store, view, clock, onActivity }, { directory, signal });
+  const commandText = remedyCommands(invocation, target);
+  const backup = await takeBackup({ store, view, clock, onActivity, commandText }, { directory, signal });
 
   const unknown = backup.keys.filter(isUnknownKey);
   if (unknown.length > 0) output.say(`warning: no known key opens some objects: ${countsText(unknown)}`);
@@ -90,6 +93,7 @@ export async function backupNow(invocation: Invocation): Promise<ExitName> {
     [
       `Backup ${backup.name} from ${backup.node}: ${sizeText(backup)}, encrypted and verified`,
       `File: ${backup.path}`,
+      ...(backup.exportPath ? [`Export that opens it: ${backup.exportPath}`] : []),
       `Keys: ${keysText(backup.keys)}`,
       ...deleted.map((name) => `Deleted backup ${name}`),
     ].join('\n'),
@@ -132,8 +136,14 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   if (!existsSync(from)) throw listed ? movedBackup(listed) : unknownBackup(argument);
 
   const store = await withNewestKeys(invocation, target.store);
+  const attempt = { invocation, directory: target.directory, from };
   const result = await decryptBackup(store, { from, to }).catch(async (error: unknown) => {
     const isLocked = error instanceof BundleError && error.kind === 'wrong-key' && error.path === from;
+    const beside = exportPath(from);
+    if (isLocked && existsSync(beside)) {
+      const advice = importAdvice(attempt, [{ path: beside, found: `The export ${beside} is from the same time` }]);
+      throw new CliError('directory', error.message, advice, error);
+    }
     const outdated = isLocked ? await whyOutdated(store) : undefined;
     if (outdated === undefined) throw error;
     const problem = `${from} does not open with this bundle, which is outdated: ${outdated}`;
@@ -171,7 +181,7 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
     throw new CliError(
       'refused',
       `objects in the snapshot need keys that are not here: ${keysText(missingKeys)}`,
-      'Import a bundle export from the time of the snapshot or later, and try again with that directory.',
+      missingKeysAdvice(attempt, result),
     );
   }
   return 'ok';

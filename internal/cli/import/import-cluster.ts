@@ -1,15 +1,17 @@
 import { join, resolve } from 'node:path';
 import { sourceHint } from '../../../api/v1alpha1/index.ts';
+import { BundleError } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
+import { readExport } from '../../store/read-export.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { warningsField } from '../readers.ts';
 import { betterSourceWarnings } from './better-source.ts';
-import { readImportSource } from './read-source.ts';
+import { type ImportSource, readImportSource } from './read-source.ts';
 
 /** `ichor cluster import` */
 export async function importCluster(invocation: Invocation): Promise<ExitName> {
@@ -23,7 +25,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
   const source = await readImportSource(invocation);
   const { cluster, context, talosconfigPath, origin, lost } = source;
   const next = lost && [...replacingStep(lost).args, '--dir', directory];
-  const recipients = list(options, 'recipient');
+  const recipients = list(options, 'recipient') ?? (await ownRecipientsIfNeeded(invocation, source));
   const { encrypted, fingerprint, certificates } = await createClusterDirectory(directory, { ...source, recipients });
   const warnings = await betterSourceWarnings(invocation, source, directory);
   await output.result(
@@ -60,4 +62,26 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/**
+ * The records of an unfinished rotation must become files of their own, and an age file does not list the recipients to
+ * encrypt them for. If the export has others, the directory is encrypted for the user's identity alone.
+ */
+async function ownRecipientsIfNeeded(
+  { output }: Invocation,
+  { document }: ImportSource,
+): Promise<string[] | undefined> {
+  if (document.encryption !== 'age' || (await readExport(document)).rotation.size === 0) return undefined;
+  try {
+    await document.seal(new Uint8Array(1), document.path);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof BundleError) || error.kind !== 'unsupported') throw error;
+    const own = document.readers?.filter((each) => each.startsWith('age1'));
+    output.say(
+      `note: the directory is encrypted only for ${own?.join(', ')}. To name every recipient, import with --recipient`,
+    );
+    return own;
+  }
 }

@@ -5,6 +5,7 @@ import type { Certificate } from '../../../pkg/pki/index.ts';
 import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
 import { beyondBundle } from '../../operations/import/beyond-bundle.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
+import { renewedContext } from '../../operations/import/current-context.ts';
 import type { Origin } from '../../operations/import/origin.ts';
 import { bundleFromCluster, type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
 import { isUnfinished, readExport } from '../../store/read-export.ts';
@@ -38,9 +39,10 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
     );
   }
   const context = selectContext(await readTalosconfigFile(talosconfigPath), talosconfigPath, text(options, 'context'));
-  const talosconfig = writeTalosconfig({ context: context.name, contexts: { [context.name]: context } });
+  const textOf = (selected: typeof context): string =>
+    writeTalosconfig({ context: selected.name, contexts: { [selected.name]: selected } });
   const file = secrets === undefined ? undefined : await readSecrets(invocation, secrets, context.trust);
-  const source = { talosconfig, talosconfigPath, context: context.name, origin: file?.origin };
+  const source = { talosconfig: textOf(context), talosconfigPath, context: context.name, origin: file?.origin };
   // An export of an unfinished rotation is not compared with the nodes, which match neither the old keys nor the new
   // ones. The resumed rotation checks every node.
   const isPending = file !== undefined && isUnfinished(await readExport(file.document));
@@ -52,8 +54,12 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
     const { document, config } = file;
     const { warnings = [], encryptionPatch } = config ? beyondBundle(config.expose(), document.bundle, file.path) : {};
     for (const warning of warnings) output.say(`note: ${warning}`);
+    const renewed = await renewedContext(context, document, environment.clock.now());
+    if (renewed)
+      output.say(`note: ${talosconfigPath} predates this export's Talos CA, so its copy has new credentials`);
     return {
       ...source,
+      ...(renewed && { talosconfig: textOf(renewed) }),
       document,
       encryptionPatch,
       cluster: { name: context.name, endpoint: context.endpoints.join(', ') },

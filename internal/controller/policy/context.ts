@@ -11,7 +11,11 @@ import type { LiveFacts } from './live.ts';
 export interface PolicyContext extends ControllerContext {
   readonly policies: Informer<RotationPolicy>;
   readonly parsed: WeakMap<OperationResource, TalosOperation[]>;
-  readonly answers: WeakMap<TalosCluster, { readonly topic: string; readonly facts: LiveFacts }>;
+  readonly answers: WeakMap<TalosCluster, Map<string, LiveFacts>>;
+  /** For each cluster by name, the version of its bundle that was found not to be the management cluster's own. */
+  readonly compared: Map<string, string>;
+  /** For each cluster by name, why its last export failed. */
+  readonly exportFailures: Map<string, string>;
   /** For each cluster, the age recipients and the operation UIDs at the last check that found its export up to date. */
   readonly exported: WeakMap<TalosCluster, string>;
 }

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   BUNDLE_EXPORTED_ANNOTATION,
   EXPORT_RECEIPTS_ANNOTATION,
@@ -12,7 +13,11 @@ import { keptSuffix } from '../../operations/export/overwrite.ts';
 import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
 import { type Inventory, lossOf } from '../../rotation/history/custody.ts';
+import { KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
 import {
+  EXPORT_KEY,
+  exportRevisions,
+  exportSecretName,
   fingerprintOfKeys,
   type KubernetesStore,
   labelsFor,
@@ -21,18 +26,21 @@ import {
   receiptsOf,
   SECRET,
   type SecretObject,
+  type StoredKeys,
+  sealedIn,
 } from '../../store/kubernetes/index.ts';
 import { selectsCluster } from '../../store/kubernetes/policies.ts';
 import { historyForExport } from '../../store/outdated-bundle.ts';
 import type { PolicyContext } from './context.ts';
+import { isOwnCluster } from './own-cluster.ts';
 
-const EXPORT_KEY = 'secrets.yaml.age';
 /** A digest of the exported files and the recipients. */
 const CONTENT_ANNOTATION = 'ichor.maesh.dev/export-of';
 
 /**
  * Keeps the export in the Secret `CLUSTER-export` current while no operation runs, whoever rotated the cluster. The
- * cluster's other Secrets keep their finalizers, because deleting the namespace would delete this export too.
+ * cluster's other Secrets keep their finalizers, because deleting the namespace would delete this export too. In
+ * the controller's own cluster, it also keeps the export where snapshots show it, even during a key rotation.
  */
 export async function exportIfStale(
   context: PolicyContext,
@@ -44,7 +52,11 @@ export async function exportIfStale(
   const recipients = policy.spec.export?.recipients;
   const cluster = context.clusters.get({ namespace, name });
   if (recipients === undefined || cluster === undefined || rival !== undefined) return;
-  if (operations.some(({ status }) => status.phase !== 'Completed')) return;
+  const isOwn = await isOwnCluster(context, cluster);
+  const store = openKubernetesStore(context.management, cluster.metadata);
+  const running = operations.filter(({ status }) => status.phase !== 'Completed');
+  if (isOwn && running.some(hasNewKeys)) return exportUnfinished(context, store, recipients);
+  if (running.length > 0) return;
   const checked = [
     policy.metadata.name,
     ...recipients,
@@ -52,27 +64,28 @@ export async function exportIfStale(
   ].join();
   if (context.exported.get(cluster) === checked) return;
 
-  const store = openKubernetesStore(context.management, cluster.metadata);
   const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
-  const path = `${name}-export`;
+  const path = exportSecretName(name);
   const present = await secrets.get(path);
   const maker = present?.metadata.labels?.[POLICY_LABEL];
   if (present !== undefined && maker !== policy.metadata.name) checkAbandoned(context, cluster, path, maker);
   const keys = await store.readKeys();
   const fingerprint = fingerprintOfKeys((await store.readBundle()).bundle, keys.files);
-  const receipts = receiptsOf(keys.files).sort().join();
-  const content = hash('sha256', [receipts, ...recipients].join());
-  if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content || maker !== policy.metadata.name) {
+  const annotations = annotationsOf(keys, recipients);
+  if (
+    present?.metadata.annotations?.[CONTENT_ANNOTATION] !== annotations[CONTENT_ANNOTATION] ||
+    maker !== policy.metadata.name
+  ) {
     const { bytes, inventory } = await backUpRegistered({ store }, { path, recipients }, keys);
     // A job copies this Secret over the last good export. Unless the new one is known to succeed that, wait until the
     // nodes have been compared with these keys.
-    const isSuccessor = await losesNothing(store, present, inventory);
+    const isSuccessor = await losesNothing(store, sealedIn(present), inventory);
     if (!isSuccessor && cluster.status?.bundleFingerprint !== fingerprint) return;
     await checkCurrent(store, path, isSuccessor);
     if (!isSuccessor) await keepBeside(context, policy, store, present);
     const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
     const fields = {
-      metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content, [EXPORT_RECEIPTS_ANNOTATION]: receipts } },
+      metadata: { labels, annotations },
       data: { [EXPORT_KEY]: Buffer.from(bytes).toString('base64') },
     };
     await (present === undefined ? secrets.create(path, fields) : secrets.patch(present, fields));
@@ -83,7 +96,51 @@ export async function exportIfStale(
       metadata: { annotations: { [BUNDLE_EXPORTED_ANNOTATION]: fingerprint } },
     });
   }
+  if (isOwn) await exportForSnapshots(context, store, keys, recipients);
   context.exported.set(cluster, checked);
+}
+
+/** Only an operation that has left Pending has compared the bundle with the nodes. */
+function hasNewKeys({ status }: TalosOperation): boolean {
+  return status.stage !== 'Pending' && status.keyRotation !== undefined;
+}
+
+async function exportUnfinished(
+  context: PolicyContext,
+  store: KubernetesStore,
+  recipients: readonly string[],
+): Promise<void> {
+  const keys = await store.readKeys();
+  if (KEY_RECORD_DOCUMENT in keys.files) await exportForSnapshots(context, store, keys, recipients);
+}
+
+function annotationsOf({ files }: StoredKeys, recipients: readonly string[]): Record<string, string> {
+  const receipts = receiptsOf(files).sort().join();
+  return {
+    [CONTENT_ANNOTATION]: hash('sha256', [receipts, ...recipients].join()),
+    [EXPORT_RECEIPTS_ANNOTATION]: receipts,
+  };
+}
+
+/** Adds a revision with these keys, unless the newest has them. Deletes each older one that holds nothing else. */
+async function exportForSnapshots(
+  { client }: PolicyContext,
+  store: KubernetesStore,
+  keys: StoredKeys,
+  recipients: readonly string[],
+): Promise<void> {
+  const revisions = exportRevisions(client, store);
+  const annotations = annotationsOf(keys, recipients);
+  let listed = await revisions.list();
+  if (listed[0]?.metadata.annotations?.[CONTENT_ANNOTATION] !== annotations[CONTENT_ANNOTATION]) {
+    const { bytes } = await backUpRegistered({ store }, { path: exportSecretName(store.name), recipients }, keys);
+    await revisions.add(listed, bytes, annotations);
+    listed = await revisions.list();
+  }
+  const [newest, ...older] = listed;
+  const inventory = newest && labelledInventory(newest.sealed);
+  for (const each of older)
+    if (inventory && (await losesNothing(store, each.sealed, inventory))) await revisions.remove(each);
 }
 
 /** Throws unless the Secret was made by a policy that no longer exports this cluster, as after a rename. */
@@ -112,12 +169,8 @@ async function checkCurrent(store: KubernetesStore, path: string, isSuccessor: b
 }
 
 /** Whether there is an export, and all its keys are known to survive the one with this inventory. */
-async function losesNothing(
-  store: KubernetesStore,
-  present: SecretObject | undefined,
-  inventory: Inventory,
-): Promise<boolean> {
-  const held = labelledInventory(Buffer.from(present?.data?.[EXPORT_KEY] ?? '', 'base64'));
+async function losesNothing(store: KubernetesStore, sealed: Uint8Array, inventory: Inventory): Promise<boolean> {
+  const held = labelledInventory(sealed);
   if (held === undefined) return false;
   const { live, keys } = lossOf(held, [inventory, { keys: await store.exportedKeys() }], await historyForExport(store));
   return live.length + keys.length === 0;

@@ -18,9 +18,11 @@ import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts'
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import { selectsCluster } from '../../store/kubernetes/policies.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
+import { keyOf } from '../queue.ts';
 import type { PolicyContext } from './context.ts';
-import { compareKmsKey, compareSettings, detectSide, type LiveFacts } from './live.ts';
+import { compareKmsKey, compareSettings, detectSide, type LiveFacts, liveLayout } from './live.ts';
 import { deriveFor, type PolicyKeys, readMaterial, settingsDigest } from './material.ts';
+import { exportProblem, generatesKey, isOwnCluster } from './own-cluster.ts';
 
 /** The observed state of a policy, plus its key material, which is needed only to carry out actions. */
 export interface ObservedPolicy extends PolicyObservation {
@@ -91,8 +93,30 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
     ...known,
     ...(isPair && { leaked: await readLeaks(openKubernetesStore(context.management, cluster.metadata)) }),
     rival: rivalOf(context, policy, cluster),
+    ...(await exportFacts(context, policy, cluster)),
     ...(await liveFacts(context, inputs, cluster, operations)),
   };
+}
+
+/** Whether an export would let the policy rotate the encryption key of the controller's own cluster. */
+export async function exportFacts(
+  context: PolicyContext,
+  policy: RotationPolicy,
+  cluster: TalosCluster,
+): Promise<LiveFacts> {
+  if (!generatesKey(policy) || !(await isOwnCluster(context, cluster))) return {};
+  const others = context.policies.list().filter(({ metadata }) => metadata.uid !== policy.metadata.uid);
+  const isExported = [policy, ...others].some(
+    (each) => each.spec.export && selectsCluster(each, cluster) && rivalOf(context, each, cluster) === undefined,
+  );
+  const failure = context.exportFailures.get(keyOf(cluster.metadata));
+  const missing = isExported
+    ? failure && `its export fails: ${failure.slice(0, 300)}`
+    : 'no export would open later etcd snapshots. Set spec.export.recipients';
+  const topic = `export ${policy.metadata.uid} ${policy.metadata.generation} ${missing}`;
+  return askOnce(context, cluster, topic, async ({ view }) => ({
+    exportProblem: exportProblem(policy, await liveLayout(view), missing),
+  }));
 }
 
 async function lacksEvidence(
@@ -168,10 +192,9 @@ async function askOnce(
   topic: string,
   question: Question,
 ): Promise<LiveFacts> {
-  const known = context.answers.get(cluster);
-  if (known?.topic === topic) return known.facts;
-  const facts = await ask(context, cluster, question);
-  context.answers.set(cluster, { topic, facts });
+  const known = context.answers.get(cluster) ?? new Map<string, LiveFacts>();
+  const facts = known.get(topic) ?? (await ask(context, cluster, question));
+  context.answers.set(cluster, known.set(topic, facts));
   return facts;
 }
 

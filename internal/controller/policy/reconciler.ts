@@ -6,8 +6,9 @@ import {
   type RotationPolicy,
   type RotationPolicyStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { messageOf } from '../../../pkg/errors/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
-import type { PolicyDecision } from '../../policy/index.ts';
+import type { ObservedCluster, PolicyAction, PolicyDecision } from '../../policy/index.ts';
 import { StaleOperationError } from '../../store/index.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
@@ -17,9 +18,9 @@ import { act, removeKeyDocuments } from './act.ts';
 import type { PolicyContext } from './context.ts';
 import { adoptLeaks, publishReport } from './exchange.ts';
 import { exportIfStale } from './export.ts';
-import { decideBehindLeaks } from './leak-hold.ts';
 import { registerPolicyMetrics } from './metrics.ts';
-import { type ObservedPolicy, observePolicy } from './observe.ts';
+import { exportFacts, type ObservedPolicy } from './observe.ts';
+import { decideOnRecentReadings } from './recent-readings.ts';
 
 /** Changes within this time trigger a single reconcile, because in a large fleet many objects change every second. */
 const DEBOUNCE_MS = 500;
@@ -38,6 +39,8 @@ export function policyReconciler(shared: ControllerContext): Reconciler {
     policies,
     parsed: new WeakMap(),
     answers: new WeakMap(),
+    compared: new Map(),
+    exportFailures: new Map(),
     exported: new WeakMap(),
   };
   const failures = new Map<string, string>();
@@ -62,8 +65,7 @@ export function policyReconciler(shared: ControllerContext): Reconciler {
         failures.delete(keyOf(name));
         return undefined;
       }
-      const observed = await observePolicy(context, policy);
-      const decision = await decideBehindLeaks(context, { ...observed, failure: failures.get(keyOf(name)) });
+      const { observed, decision } = await decideOnRecentReadings(context, policy, failures.get(keyOf(name)));
       await storeStatus(context, policy, decision);
       const failure = await carryOut(context, observed, decision);
       if (failure === undefined) failures.delete(keyOf(name));
@@ -115,15 +117,40 @@ async function carryOut(
   const steps = [
     ...status.clusters.map((cluster) => () => publishReport(context, observed, cluster)),
     ...observed.clusters.map((cluster) => () => adoptLeaks(context, observed, cluster)),
-    ...observed.clusters.map((cluster) => () => exportIfStale(context, observed.policy, cluster)),
-    ...actions.map((action) => () => act(context, observed, action)),
+    ...observed.clusters.map((cluster) => () => exportNoting(context, observed.policy, cluster)),
+    ...actions.map((action) => async () => {
+      if (!(await lacksExport(context, observed.policy, action))) await act(context, observed, action);
+    }),
   ];
   let failure: string | undefined;
   for (const step of steps) {
     await step().catch((error: Error) => {
-      const isRace = error instanceof StaleOperationError || isKubeError(error, 'conflict', 'already-exists');
-      if (!isRace) failure ??= error.message;
+      if (!isRace(error)) failure ??= error.message;
     });
   }
   return failure;
+}
+
+function isRace(error: unknown): boolean {
+  return error instanceof StaleOperationError || isKubeError(error, 'conflict', 'already-exists');
+}
+
+/** Exports a cluster, and remembers a failure for every policy that relies on that export. */
+async function exportNoting(context: PolicyContext, policy: RotationPolicy, cluster: ObservedCluster): Promise<void> {
+  if (policy.spec.export === undefined || cluster.rival !== undefined) return;
+  const key = keyOf({ namespace: policy.metadata.namespace, name: cluster.name });
+  try {
+    await exportIfStale(context, policy, cluster);
+    context.exportFailures.delete(key);
+  } catch (error) {
+    if (!isRace(error)) context.exportFailures.set(key, messageOf(error));
+    throw error;
+  }
+}
+
+/** Whether the action would start a rotation that needs an export which has failed since the policy was observed. */
+async function lacksExport(context: PolicyContext, policy: RotationPolicy, action: PolicyAction): Promise<boolean> {
+  if (action.kind !== 'create' || action.target.run.kind !== 'etcdEncryption') return false;
+  const cluster = context.clusters.get({ namespace: policy.metadata.namespace, name: action.cluster });
+  return cluster !== undefined && (await exportFacts(context, policy, cluster)).exportProblem !== undefined;
 }

@@ -11,7 +11,10 @@ import { Changes } from '../../store/cluster-history.ts';
 import { clusterCopy, readyPlanes } from '../cluster-copy.ts';
 import type { Session } from '../session.ts';
 
-const COPY = clusterCopy('ichor-history', 'changes.json');
+/** The ConfigMap in `kube-system` that holds the cluster's copy of the history, and the key of that text. */
+export const PUBLISHED = { name: 'ichor-history', key: 'changes.json' } as const;
+
+const COPY = clusterCopy(PUBLISHED.name, PUBLISHED.key);
 
 /** For each secret, a store publishes at most this many of its own changes, and keeps as many that others published. */
 const SHARE = 25;

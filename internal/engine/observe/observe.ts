@@ -72,6 +72,8 @@ export interface ObserveInput {
   readonly operation: TalosOperation;
   /** For a plan, the source bundle that the store has no copy of yet. */
   readonly source?: SecretsBundle | undefined;
+  /** The endpoints that the user gave in place of the store's. */
+  readonly endpoints?: readonly string[] | undefined;
   /** During a wait, an observation whose readings of the nodes are reused. No action may follow from the result. */
   readonly earlier?: Observation;
 }
@@ -110,7 +112,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const state = await ports.store.readState();
   const preferNew = isAtLeast(operation.status.stage, 'Issuing');
   session.use(await input.identities.talos(state, preferNew));
-  const list = await listMachines(session, memory.machines, await ports.store.endpoints());
+  const list = await listMachines(session, memory.machines, input.endpoints ?? (await ports.store.endpoints()));
   memory.machines = list.machines;
   memory.strays = list.strays;
   const now = ports.clock.now();

@@ -1,3 +1,4 @@
+import { backupKey } from '../../../pkg/bundle/index.ts';
 import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
 import {
   type Cipher,
@@ -11,6 +12,8 @@ import { type EncryptionKey, type EncryptionProvider, shortFingerprint } from '.
 import type { Backup, KeyReference, NeededKey } from '../../store/backup-catalog.ts';
 import { readBackupKeys } from '../../store/backup-keys.ts';
 import type { ClusterStore, DocumentStore } from '../../store/index.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 
 /** The part of a store that backups use. None of it needs the cluster or its lock. */
@@ -25,14 +28,24 @@ export async function readKnownKeys(store: BackupStore): Promise<EncryptionKey[]
   return [...(await readCurrentKeys(store, bundle)), ...(await readRetiredKeys(store))];
 }
 
-export async function readKeyring(store: BackupStore): Promise<Keyring> {
-  return new Map((await readKnownKeys(store)).map((key) => [cipherFingerprint(key), key.secret]));
+export async function readKeyring(store: BackupStore, others: readonly EncryptionKey[] = []): Promise<Keyring> {
+  return new Map([...(await readKnownKeys(store)), ...others].map((key) => [cipherFingerprint(key), key.secret]));
 }
 
-/** Decrypts a backup file, even one from before the cluster identity was rotated. Errors: `wrong-key`. */
+/** The keys that only the record of an unfinished rotation has. A snapshot from its middle, or later, needs them. */
+export async function readPendingKeys(store: BackupStore): Promise<EncryptionKey[]> {
+  const { bundle } = await store.readBundle();
+  return (await readKeyRecord(store, bundle))?.encryption?.route.flatMap(localKeys) ?? [];
+}
+
+/** Decrypts a backup file under any identity that the cluster had, or is rotating to. Errors: `wrong-key`. */
 export async function* openBackup(store: BackupStore, path: string): AsyncGenerator<Uint8Array> {
   const { bundle } = await store.readBundle();
-  yield* openSnapshot(path, bundle, await readBackupKeys(store, bundle));
+  // A damaged record must not stop the backups that the other keys open.
+  const pending = (await readJoinRecord(store, bundle).catch(() => undefined))?.new.clusterIdentity;
+  const keys = await readBackupKeys(store, bundle);
+  if (pending !== undefined) keys.push(backupKey({ clusterId: pending.id.expose(), clusterSecret: pending.secret }));
+  yield* openSnapshot(path, bundle, keys);
 }
 
 export function localKeys(layout: EncryptionLayout): EncryptionKey[] {

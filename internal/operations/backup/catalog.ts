@@ -5,7 +5,7 @@ import { BundleError } from '../../../pkg/bundle/index.ts';
 import { Backup, type NeededKey, readBackups, unlistBackup } from '../../store/backup-catalog.ts';
 import { OperationError } from '../error.ts';
 import { readPrivateFile } from '../handoff/private-file.ts';
-import { type BackupStore, missingKeys, openBackup, readKeyring } from './backup-keys.ts';
+import { type BackupStore, missingKeys, openBackup, readKeyring, readPendingKeys } from './backup-keys.ts';
 
 /** A listed backup, and whether it can be restored from here. */
 export interface ListedBackup extends Backup {
@@ -20,9 +20,14 @@ export function manifestPath(path: string): string {
   return `${path}.json`;
 }
 
+/** The path of the export that is copied beside a backup of the controller's own cluster. */
+export function exportPath(path: string): string {
+  return `${path}.export.age`;
+}
+
 /** Lists the etcd backups, oldest first, and checks whether each can be decrypted. */
 export async function listBackups(store: BackupStore): Promise<ListedBackup[]> {
-  const keyring = await readKeyring(store);
+  const keyring = await readKeyring(store, await readPendingKeys(store).catch(() => []));
   const listed: ListedBackup[] = [];
   for (const backup of await readBackups(store)) {
     const fileFound = existsSync(backup.path);
@@ -69,7 +74,8 @@ async function remove(store: BackupStore, backup: Backup): Promise<void> {
   // Delete only a file that is named after the backup. With a controller, other users can write the list of backups, so
   // its paths could name any file on this host.
   if (basename(backup.path) === `${name}.db.age`) {
-    for (const path of [backup.path, manifestPath(backup.path)]) await rm(path, { force: true });
+    for (const path of [backup.path, manifestPath(backup.path), exportPath(backup.path)])
+      await rm(path, { force: true });
   }
   await unlistBackup(store, name);
 }

@@ -1,22 +1,39 @@
 import { createHash } from 'node:crypto';
-import { type Census, countEntries } from '../../../pkg/etcd/census.ts';
-import { type EtcdEntry, readSnapshot, verifySnapshot } from '../../../pkg/etcd/index.ts';
+import type { Census } from '../../../pkg/etcd/census.ts';
+import { verifySnapshot } from '../../../pkg/etcd/index.ts';
 import { cipherFingerprint, type EncryptionLayout, isLocalKey, layoutPatch } from '../../../pkg/machineconfig/index.ts';
 import { bootstrapTokenId } from '../../../pkg/pki/index.ts';
 import { namesIn } from '../../engine/repair/key-names.ts';
+import type { History } from '../../rotation/history/changes.ts';
+import { changesTo, positionAt } from '../../rotation/history/stranded.ts';
 import { hasTemporaryName } from '../../rotation/keys/key-name.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
 import { currentEncryption, writingWithCurrent } from '../../rotation/keys/restored.ts';
+import { layoutAt } from '../../rotation/keys/route.ts';
 import { withKeyNames } from '../../rotation/repair/key-names.ts';
 import type { Backup, NeededKey } from '../../store/backup-catalog.ts';
+import type { HistoryStore } from '../../store/changes.ts';
+import { addChanges } from '../../store/cluster-history.ts';
 import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
 import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
+import { readPendingValues, readStrandedRotation } from '../../store/stranded-rotation.ts';
 import { OperationError } from '../error.ts';
+import { inventoryOf } from '../export/inventory.ts';
 import { isPlainFileThere, writeKeyFile } from '../handoff/private-file.ts';
-import { type BackupStore, localKeys, openBackup, readKnownKeys, restoreLayout } from './backup-keys.ts';
+import {
+  type BackupStore,
+  openBackup,
+  readKeyring,
+  readKnownKeys,
+  readPendingKeys,
+  restoreLayout,
+} from './backup-keys.ts';
 import { recordOf } from './catalog.ts';
-import { isPlainSnapshot, readPlainSnapshot } from './plain-snapshot.ts';
+import { type SavedExport, saveExports } from './held-exports.ts';
+import { isPlainSnapshot } from './plain-snapshot.ts';
+import { readContents } from './snapshot-contents.ts';
 import { isUnknownKey, keysToTry, layoutThatReads, neededKeys } from './snapshot-keys.ts';
 import type { Versions } from './take.ts';
 
@@ -30,13 +47,15 @@ export interface DecryptedBackup extends Versions {
   readonly patch: string | undefined;
   readonly keys: readonly NeededKey[];
   readonly missingKeys: readonly NeededKey[];
+  /** If keys are missing, the exports from the snapshot that may hold them. */
+  readonly exports: readonly SavedExport[];
   /** Those of `keys` that a rotation has replaced. */
   readonly retiredKeys: readonly NeededKey[];
   /** The bootstrap token Secrets, as `namespace/name`, if the snapshot predates the current bootstrap token. */
   readonly oldBootstrapTokens: readonly string[];
 }
 
-/** A snapshot to restore. The patch is written to `TO.patch.yaml`. */
+/** A snapshot to restore. The patch is written to `TO.patch.yaml`, and an export from it to `TO.export.age`. */
 export interface DecryptRequest {
   readonly from: string;
   /** Where a backup is decrypted to. A plain snapshot is not copied. */
@@ -47,7 +66,10 @@ export interface DecryptRequest {
  * Prepares a backup, or a plain snapshot from another tool, for a restore. Its keys are found by trying them on its
  * objects. Does not contact the cluster, and never replaces a file.
  */
-export async function decryptBackup(store: BackupStore, { from, to }: DecryptRequest): Promise<DecryptedBackup> {
+export async function decryptBackup(
+  store: BackupStore & HistoryStore,
+  { from, to }: DecryptRequest,
+): Promise<DecryptedBackup> {
   const isPlain = await isPlainSnapshot(from);
   const patch = `${to}.patch.yaml`;
   for (const path of isPlain ? [patch] : [to, patch]) {
@@ -58,15 +80,12 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
   const snapshot = isPlain ? from : to;
 
   const { bundle } = await store.readBundle();
-  const tokens: string[] = [];
-  // A snapshot from the middle of a rotation may need a key that only the rotation record has.
-  const pending = (await readKeyRecord(store, bundle))?.encryption?.route.flatMap(localKeys) ?? [];
+  const pending = await readPendingKeys(store);
   const known = [...(await readKnownKeys(store)), ...pending];
-  const census = await countEntries(notingTokens(readSnapshot(readPlainSnapshot(snapshot)), tokens), {
-    keys: keysToTry(known),
-  });
-  const recorded = backup && restoreLayout(backup, new Map(known.map((key) => [cipherFingerprint(key), key.secret])));
-  const currentLayout = await namedAsIn(census, store, await readCurrentLayout(store, bundle));
+  const { census, tokens, history, exports } = await readContents(snapshot, keysToTry(known), await readHeld(store));
+  const rotated = await followRotation(store, history);
+  const recorded = backup && restoreLayout(backup, await readKeyring(store, pending));
+  const currentLayout = rotated ?? (await namedAsIn(census, store, await readCurrentLayout(store, bundle)));
   const layout = layoutThatReads(recorded ?? currentLayout, census);
   const keys = neededKeys(layout, census).filter(({ objects }) => objects > 0);
   const missing = keys.filter(isUnknownKey);
@@ -85,9 +104,32 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
     patch: isUseful ? patch : undefined,
     keys,
     missingKeys: missing.map((key) => recordedAs(key, backup)),
+    exports: missing.length === 0 ? [] : await saveExports(exports, to),
     retiredKeys: keys.filter(({ fingerprint }) => fingerprint !== undefined && !current.includes(fingerprint)),
     oldBootstrapTokens: tokens.includes(currentToken) ? [] : tokens,
   };
+}
+
+/** The fingerprints of a store's keys and pending secrets, as the label of an export lists them. */
+async function readHeld(store: BackupStore & HistoryStore): Promise<Set<string>> {
+  const knowledge = await readKnowledge(store);
+  const { keys, attached } = await inventoryOf(knowledge.bundle, store);
+  const pending = Object.values(await readPendingValues(store, knowledge));
+  return new Set([...keys, ...attached, ...pending.filter((each) => each !== undefined)]);
+}
+
+/**
+ * Records what the snapshot's history says about the end of a rotation that has no operation here, for the later steps
+ * of the restore. Only changes to that rotation's own secrets are taken from it. Returns the encryption config that the
+ * rotation has reached, if it changes that.
+ */
+async function followRotation(store: HistoryStore, history: History): Promise<EncryptionLayout | undefined> {
+  const stranded = await readStrandedRotation(store);
+  if (stranded === undefined) return undefined;
+  await addChanges(store, changesTo(history, stranded.pending));
+  const { stage } = (await readStrandedRotation(store)) ?? stranded;
+  const route = (await readKeyRecord(store, (await store.readState()).bundle))?.encryption?.route;
+  return route && layoutAt(route, positionAt(stage));
 }
 
 /**
@@ -116,14 +158,6 @@ async function decryptTo(store: BackupStore, from: string, to: string): Promise<
   }
   await writeKeyFile(to, hashed());
   return hash.digest('hex');
-}
-
-async function* notingTokens(entries: AsyncIterable<EtcdEntry>, tokens: string[]): AsyncGenerator<EtcdEntry> {
-  for await (const entry of entries) {
-    const name = /\/secrets\/(kube-system\/bootstrap-token-[a-z0-9]{6})$/.exec(entry.key)?.[1];
-    if (name !== undefined) tokens.push(name);
-    yield entry;
-  }
 }
 
 /** Looks up a missing key in the backup's metadata. Its fingerprint there tells the user which export holds it. */

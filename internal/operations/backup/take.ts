@@ -14,24 +14,23 @@ import { readKubernetesVersion } from '../../../pkg/machineconfig/kubernetes-ver
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { reportSnapshot } from '../../engine/activity.ts';
 import type { ListedMachine } from '../../engine/machines.ts';
+import { OWN_SNAPSHOT } from '../../rotation/owner-steps/afterwards.ts';
 import { addBackups, type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { BACKUP_PATTERNS } from '../../store/directory/git-guard.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
+import { type Asking, factsOf } from '../admission/facts.ts';
 import { checkAdmitted } from '../admission/ways-out.ts';
-import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
+import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { removePrivateFile, writeIgnored, writePrivateFile } from '../handoff/private-file.ts';
 import { operationName } from '../operations.ts';
 import { type BackupStore, localKeys, readKeyring, readKnownKeys } from './backup-keys.ts';
-import { manifestPath } from './catalog.ts';
+import { exportPath, manifestPath } from './catalog.ts';
+import { exportForBackup } from './identity-export.ts';
 import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-keys.ts';
 
 /** The maximum number of listed backups, so that the list fits into one Secret. */
 export const MAX_BACKUPS = 200;
-
-/** What to do instead of a backup, if the cluster identity could be guessed. */
-const WITHOUT_BACKUP_KEY =
-  'Use talosctl etcd snapshot, and encrypt its file yourself. To replace the cluster identity, run: ichor cluster rotate --only cluster-identity';
 
 /** The versions that a restored control plane must run. */
 export type Versions = Pick<Backup, 'talosVersion' | 'kubernetesVersion' | 'installImage'>;
@@ -47,19 +46,25 @@ export interface BackupSource {
 export interface TakenBackup extends Backup {
   /** The encryption keys that objects in the backup need and that the store has, but that the node's config lacks. */
   readonly keysNotLoaded: readonly NeededKey[];
+  /** The copy of the policy's export that opens the backup. */
+  readonly exportPath?: string;
 }
 
 type Plane = Pick<ListedMachine, 'name' | 'address' | 'node'>;
 
 /** Backs up etcd into `directory`, from the first control plane that answers. */
 export async function takeBackup(
-  cluster: ClusterContext,
+  cluster: Asking,
   { directory, signal }: { readonly directory: string; readonly signal: AbortSignal },
 ): Promise<TakenBackup> {
   const { store, view, clock } = cluster;
   await checkAdmitted({ kind: 'backup' }, cluster);
-  if (sealingKey((await store.readBundle()).bundle) === undefined)
-    throw new OperationError('refused', GUESSABLE_IDENTITY, WITHOUT_BACKUP_KEY);
+  if (sealingKey((await store.readBundle()).bundle) === undefined) {
+    const rotate = factsOf(cluster).commandText(['cluster', 'rotate', '--only', 'cluster-identity']);
+    const advice = `${OWN_SNAPSHOT} To replace the cluster identity, run: ${rotate}`;
+    throw new OperationError('refused', GUESSABLE_IDENTITY, advice);
+  }
+  const exported = await exportForBackup(store);
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
   const planes: readonly Plane[] = await view.controlPlanes().catch(async (error: unknown) => {
     const endpoints = await store.endpoints();
@@ -81,16 +86,23 @@ export async function takeBackup(
         layout: async () => readLayout(await config(), machine.name),
         snapshot: () => reportSnapshot(client.etcd.snapshot({ signal }), { node: machine.name }, cluster.onActivity),
       };
-      return saveBackup(store, source, { directory, now: clock.now() });
+      return saveBackup(store, source, { directory, now: clock.now(), exported });
     });
   });
+}
+
+interface Destination {
+  readonly directory: string;
+  readonly now: number;
+  /** An encrypted export to copy beside the backup. */
+  readonly exported?: Uint8Array | undefined;
 }
 
 /** Writes an encrypted snapshot, reads it back, and lists it with the keys that open its objects. */
 export async function saveBackup(
   store: BackupStore,
   source: BackupSource,
-  { directory, now }: { readonly directory: string; readonly now: number },
+  { directory, now, exported }: Destination,
 ): Promise<TakenBackup> {
   const { bundle } = await store.readBundle();
   const { name, path } = await freeName(store, directory, now);
@@ -134,13 +146,14 @@ export async function saveBackup(
   const unknown = localKeys(layout).filter((key) => !keyring.has(cipherFingerprint(key)));
   await retireKeys(store, unknown, { now, operation: name });
   await writePrivateFile(manifestPath(path), `${JSON.stringify(backup, undefined, 2)}\n`);
+  if (exported) await writePrivateFile(exportPath(path), exported);
   await addBackups(store, [backup]);
   const onNode = localKeys(loaded).map((key) => JSON.stringify(referenceTo(key)));
   const keysNotLoaded = backup.keys.filter(
     ({ provider, name, fingerprint }) =>
       fingerprint !== undefined && !onNode.includes(JSON.stringify({ provider, name, fingerprint })),
   );
-  return { ...backup, keysNotLoaded };
+  return { ...backup, keysNotLoaded, ...(exported && { exportPath: exportPath(path) }) };
 }
 
 /**

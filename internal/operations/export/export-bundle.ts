@@ -16,7 +16,7 @@ import type { Inventory } from '../../rotation/history/custody.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
 import { clusterApiSecrets } from './cluster-api.ts';
-import { inventoryOf, inventoryOfExport } from './inventory.ts';
+import { inventoryOf, inventoryOfExport, labelFor } from './inventory.ts';
 
 /**
  * - `original`: the stored file, still encrypted if it is.
@@ -30,6 +30,7 @@ export type ExportFormat = 'original' | 'talosctl' | 'terraform-json' | 'changed
 export interface ExportOptions {
   /** The destination, for errors. */
   readonly path: string;
+  readonly format?: ExportFormat;
   /** Encrypts the export for these age recipients only. */
   readonly recipients?: readonly string[] | undefined;
   /** The export that this one replaces. In the default format, its retired keys are carried over. */
@@ -51,7 +52,6 @@ export interface ExportedBundle {
 export async function exportBundle(
   store: Pick<ClusterStore, 'readBundle' | 'listOperations'>,
   options: ExportOptions & {
-    readonly format?: ExportFormat;
     /** A bundle to export instead of the stored one. Applies only to the format `talosctl`. */
     readonly bundle?: SecretsBundle | undefined;
   },
@@ -126,7 +126,7 @@ async function exportPlain(
 ): Promise<ExportedBundle> {
   const { recipients, path } = options;
   const inventory = held ?? (await inventoryOf(bundle));
-  const label = JSON.stringify(inventory);
+  const label = labelFor(inventory, recipients ?? [], options.format === 'changed-fields');
   const sealed = recipients && (await createEnvelope({ recipients }, { armored: true, label }).seal(plain, path));
   return { bytes: sealed ?? plain, encrypted: sealed !== undefined, inventory, ...fingerprintsOf(bundle) };
 }

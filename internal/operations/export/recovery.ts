@@ -1,4 +1,4 @@
-import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, type JoinTarget } from '../../../api/v1alpha1/index.ts';
 import {
   type BundleReplacements,
   bundleFromParts,
@@ -12,6 +12,7 @@ import { storedChange } from '../../rotation/membership/join-change.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { readStrandedRotation } from '../../store/stranded-rotation.ts';
 import { operationUnderWay } from '../operations.ts';
 import { omissionWarnings } from './completeness.ts';
 
@@ -30,21 +31,47 @@ export interface RecoveryBundle {
  */
 export async function recoveryBundle(ports: RecoveryPorts): Promise<RecoveryBundle | undefined> {
   const { store } = ports;
-  const operation = await operationUnderWay(store);
-  if (operation === undefined || (await anyEndpointAnswers(ports))) return undefined;
+  const use = await readUse(store);
+  if (use === undefined || (await anyEndpointAnswers(ports))) return undefined;
   const { bundle } = await store.readState();
-  const { metadata, status } = operation;
   return {
-    bundle: bundleFromParts(bundle, { path: 'the export' }).replace(await secretsInUse(store, operation)).bundle,
+    bundle: bundleFromParts(bundle, { path: 'the export' }).replace(await secretsInUse(store, use)).bundle,
     warnings: [
-      `the rotation ${metadata.name} is in progress, and no control plane answers. This export has the secrets of stage ${status.stage}, ` +
-        'without the others that the cluster still needs. Pass every config from it through ichor operation join-config.',
+      `${use.description}, without the others that the cluster still needs. Pass every config from it through ichor operation join-config.`,
       ...(await omissionWarnings(store)),
     ],
   };
 }
 
-async function anyEndpointAnswers(ports: RecoveryPorts): Promise<boolean> {
+/** Which of a rotation's new secrets the nodes use. */
+interface Use {
+  readonly isIssuing: boolean;
+  readonly join: readonly JoinTarget[];
+  readonly description: string;
+}
+
+async function readUse(store: ClusterStore): Promise<Use | undefined> {
+  const operation = await operationUnderWay(store);
+  if (operation !== undefined) {
+    const { metadata, status } = operation;
+    return {
+      isIssuing: isAtLeast(status.stage, 'Issuing'),
+      join: storedChange(operation, 'controlplane').join ?? [],
+      description: `the rotation ${metadata.name} is in progress, and no control plane answers. This export has the secrets of stage ${status.stage}`,
+    };
+  }
+  const stranded = await readStrandedRotation(store);
+  if (stranded === undefined) return undefined;
+  const isIssuing = stranded.stage !== 'Before';
+  return {
+    isIssuing,
+    join: stranded.join,
+    description: `a rotation is unfinished in this store, and no control plane answers. This export has its ${isIssuing ? 'new' : 'old'} CAs and keys`,
+  };
+}
+
+/** Whether a control plane accepts a client of the old or the new Talos CA. */
+export async function anyEndpointAnswers(ports: RecoveryPorts): Promise<boolean> {
   const { store, clock } = ports;
   const session = createSession(ports);
   try {
@@ -58,11 +85,9 @@ async function anyEndpointAnswers(ports: RecoveryPorts): Promise<boolean> {
   }
 }
 
-async function secretsInUse(store: ClusterStore, operation: TalosOperation): Promise<BundleReplacements> {
+async function secretsInUse(store: ClusterStore, { isIssuing, join: sent }: Use): Promise<BundleReplacements> {
   const state = await store.readState();
   const [keys, join] = [await readKeyRecord(store, state.bundle), await readJoinRecord(store, state.bundle)];
-  const isIssuing = isAtLeast(operation.status.stage, 'Issuing');
-  const sent = storedChange(operation, 'controlplane').join ?? [];
   const unsaved = sent.filter((target) => join && joinRecordStanding(join, state.bundle)[target] === 'pending');
   return {
     ...(isIssuing && !isBundleReplaced(state) && state.record?.targets),

@@ -1,7 +1,7 @@
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { BUNDLE_FILE, isRecordFile, isRotationFile } from '../../store/key-files.ts';
-import type { KubernetesStore, StoredKeys } from '../../store/kubernetes/index.ts';
+import { identityReceipts, type KubernetesStore, type StoredKeys } from '../../store/kubernetes/index.ts';
 import { openPlainBundle } from '../../store/kubernetes/plain-bundle.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
 import type { ExportOptions } from './export-bundle.ts';
@@ -28,11 +28,12 @@ export async function backUpRegistered(
     isOnRecoveryCopy(copies) &&
       `the Secret ${copies.name} was reverted or deleted, so these keys come from the Secret ${store.name}.recovery`,
   ].filter((note) => note !== false);
+  const exported = await exportStore(store, document, options, new Map(rotation));
   return {
-    ...(await exportStore(store, document, options, new Map(rotation))),
-    async recordSaved(lasting) {
+    ...exported,
+    async recordSaved(lasting = []) {
       try {
-        await store.markExported(files, lasting);
+        await store.markExported(files, [...lasting, ...identityReceipts(exported.inventory)]);
         return [...notes, ...(await releaseNotes(store))];
       } catch (error) {
         if (!isKubeError(error, 'forbidden')) throw error;

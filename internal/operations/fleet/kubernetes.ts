@@ -50,6 +50,8 @@ export interface KubernetesFleetOptions {
   readonly machines: Cache<TalosMachine>;
   readonly operations: Cache<OperationResource>;
   readonly policies: Cache<RotationPolicy>;
+  /** Is told of each cluster whose nodes a page shows, so that the controller reads it more often. */
+  readonly demand?: { want(cluster: ObjectName): void };
 }
 
 /** Serves the TalosClusters to the UI. Overviews come from the controller's caches, with no API or node calls. */
@@ -103,7 +105,7 @@ function findCluster(clusters: Cache<TalosCluster>, { namespace, name }: ObjectN
 }
 
 function openCluster(
-  { management, clusters, machines, policies, clock }: KubernetesFleetOptions,
+  { management, clusters, machines, policies, clock, demand }: KubernetesFleetOptions,
   resource: TalosCluster,
   operations: () => TalosOperation[],
 ): FleetCluster {
@@ -125,11 +127,15 @@ function openCluster(
         clock.now(),
       ),
     staleCopies: async () => [COPIES_ELSEWHERE],
-    nodes: async () =>
-      machines
+    async nodes() {
+      demand?.want({ namespace, name });
+      const observedAt = clusters.get({ namespace, name })?.status?.observedAt;
+      const readAt = observedAt === undefined ? undefined : Date.parse(observedAt);
+      return machines
         .ofCluster({ namespace, name })
-        .map(nodeOf)
-        .sort((a, b) => compare(a.role, b.role) || compare(a.name, b.name)),
+        .map((machine) => ({ ...nodeOf(machine), readAt }))
+        .sort((a, b) => compare(a.role, b.role) || compare(a.name, b.name));
+    },
     operations: async () => operations(),
     async peek(wanted) {
       // A new operation may not be in the cache yet.

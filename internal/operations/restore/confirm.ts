@@ -4,9 +4,12 @@ import { secretsInConfig } from '../../engine/leaks/held.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
+import { addsTrackedKey, trackedInPlain, untrackAdvice } from '../../store/directory/tracked-keys.ts';
+import { type ClusterStore, credentialPath } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
 import { type ClusterContext, createClusterView } from '../cluster-view.ts';
+import { hasLeakOnRecord } from '../leak-on-record.ts';
 import { draftOperation } from '../operations.ts';
 import { REPAIR } from '../recovery/inspect.ts';
 import { readOutdated } from '../status/outdated.ts';
@@ -59,7 +62,8 @@ export function restoreStep({ document, model }: Confirmed): NextStep {
 async function confirm(cluster: ClusterContext, source: Source): Promise<Confirmed | 'refuted' | 'unreachable'> {
   const { store, missing } = source;
   const { clock } = cluster;
-  using view = createClusterView({ store, clock, connections: cluster.view.session.connections });
+  const endpoints = cluster.view.givenEndpoints;
+  using view = createClusterView({ store, clock, connections: cluster.view.session.connections, endpoints });
   const { session } = view;
   const { machines } = await view.observe(draftOperation(REPAIR, clock.now()));
   if (machines.every(({ talos }) => !talos.known && talos.why === 'unreachable')) return 'unreachable';
@@ -80,12 +84,26 @@ async function confirm(cluster: ClusterContext, source: Source): Promise<Confirm
     // Under a KMS, two bundles can differ only in a key that no node has. That is no reason to replace a sound one.
     if (expected.length === 0 && (await isSound(cluster.store))) break;
     if (expected.every((secret) => isAmong(held, secret)))
-      return { ...source, config, model: await modelFor(cluster.store, source) };
+      return { ...source, config, model: await allowedModel(cluster.store, source, { store, view, clock }) };
   }
   return 'refuted';
 }
 
+/** The model, unless the restore would be refused. The advice then covers the credentials, which are restored next. */
+async function allowedModel(directory: ClusterStore, source: Source, restored: ClusterContext): Promise<Model> {
+  const model = await modelFor(directory, source);
+  const path = directory.kept?.bundlePath;
+  if (path === undefined || 'obstacle' in model || model.document.encrypted) return model;
+  if (!(await addsTrackedKey(path, source.document.expose())) || !(await hasLeakOnRecord(restored))) return model;
+  const credentials = (['talosconfig', 'kubeconfig'] as const).map((name) =>
+    credentialPath(directory.directory ?? '', name),
+  );
+  const files = [path, ...(await trackedInPlain(credentials))];
+  const advice = untrackAdvice(files, `restore the keys from ${source.document.path} with ichor cluster credentials`);
+  return { obstacle: `Git tracks ${files.join(', ')} in plain text, and this cluster has had a leak. ${advice}` };
+}
+
 /** Whether the bundle opens, matches any rotation in progress, and is current according to the history. */
-async function isSound(store: ClusterContext['store']): Promise<boolean> {
+async function isSound(store: ClusterStore): Promise<boolean> {
   return (await store.readState().catch(() => undefined)) !== undefined && !(await whyOutdated(store));
 }

@@ -1,10 +1,11 @@
 import { basename } from 'node:path';
 import { type BundleDocument, openBundle } from '../../../pkg/bundle/index.ts';
-import { readLimited, shellQuote } from '../../../pkg/files/index.ts';
-import { decodeLossy, recogniseEncrypted, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
+import { decodeLossy, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { IDENTITY_FILE } from '../../store/command-line.ts';
 import { type EncryptionKind, encryptionKind, protectionOf } from '../../store/directory/last-export.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { presentBytes } from './present.ts';
 import type { Source } from './sources.ts';
 
 /** `other` is a tool that Ichor cannot use, such as git-crypt, or a damaged age file. */
@@ -35,8 +36,8 @@ export async function modelFor(store: ClusterStore, { document, isExport }: Sour
   if (last && present?.format === document.format && last.protection === (await protectionOf(present)))
     return { document: present };
   const offered = encryptionKind(await document.write(), document.path);
-  const found = kindOf(await readLimited(path, YAML_LIMITS.bytes), path);
-  // A file that is empty, or was decrypted, does not show how its owner keeps the bundle.
+  const found = kindOf(await presentBytes(path), path);
+  // A file that is missing or empty, or was decrypted, does not show how its owner keeps the bundle.
   const before = isExport ? (last?.kind ?? (basename(path).includes('.sops.') ? 'sops' : offered)) : offered;
   const wanted = found === 'plain' ? before : found;
   if (wanted === offered) return { document };

@@ -1,8 +1,7 @@
+import { existsSync } from 'node:fs';
 import { type BundleDocument, BundleError } from '../../../pkg/bundle/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
-import { readLimited } from '../../../pkg/files/index.ts';
 import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
-import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { lossOf } from '../../rotation/history/custody.ts';
 import { type ClusterStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { historyForExport, whyOutdated } from '../../store/outdated-bundle.ts';
@@ -16,6 +15,7 @@ import { writeSideFile } from '../handoff/private-file.ts';
 import { encryptionBeyond } from '../import/beyond-bundle.ts';
 import { hasUnfinishedRotation } from '../operations.ts';
 import { type Confirmed, findRestorable } from './confirm.ts';
+import { presentBytes } from './present.ts';
 
 const WHERE = 'the config of a control plane';
 
@@ -37,9 +37,11 @@ export async function restoreBundle(cluster: ClusterContext, name: string | unde
   if (store.kept === undefined) return undefined;
   const path = store.kept.bundlePath;
   const present = await store.readBundle().catch(() => undefined);
-  const seen = await (present?.write() ?? readLimited(path, YAML_LIMITS.bytes));
+  const seen = await (present?.write() ?? presentBytes(path));
+  const wasThere = existsSync(path);
   const { source, advice } = await findRestorable(cluster);
   if (source === undefined) {
+    if (!wasThere && advice) throw new OperationError('refused', `cannot restore ${path}`, advice);
     const outdated = advice && (await whyOutdated(store));
     if (outdated) throw new OperationError('refused', `the bundle is out of date: ${outdated}`, advice);
     return undefined;
@@ -59,7 +61,7 @@ export async function restoreBundle(cluster: ClusterContext, name: string | unde
     `Restored ${path} from ${from}${model.encrypted && model === source.document ? ', encrypted like that file' : ''}`,
     ...(isSpare ? [] : [`The file that was there may hold other keys. It is now ${aside}`]),
     ...(await restorePatch(store, source)),
-    'Give the restored bundle to whatever wrote the old one back, or that will happen again.',
+    ...(wasThere ? ['Give the restored bundle to whatever wrote the old one back, or that will happen again.'] : []),
   ];
   return { from, lines };
 }

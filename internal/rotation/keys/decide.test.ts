@@ -230,6 +230,45 @@ describe('a key rotation', () => {
   );
 });
 
+describe('the watch for cached tokens, 67 minutes after the switch, while the count of stale tokens rises', () => {
+  const { now } = anObservation({});
+  const left = (name: string, usedAgo?: number) => ({
+    ...{ owner: `default/Pod/${name}`, pods: 1, restartable: false, lifetimes: [3_607] },
+    ...(usedAgo && { oldTokenUse: { lastAt: now - usedAgo * 1_000, isKept: true } }),
+  });
+  const logged = (from: number, to: number) => ({ since: now - from * 1_000, until: now - to * 1_000 });
+
+  function decision(holders, log, spec = {}) {
+    const status = { convergedAt: ago(4_020), storageVerifiedAt: ago(3_900), staleTokens: { count: 5, since: ago(9) } };
+    const keys = [keysAt('Promote', { staleTokens: 6 }), keysAt('Promote')];
+    const { operation, ...rest } = seen('Rewriting', keys, { step: 'Promote', ...status });
+    return decide({
+      ...rest,
+      operation: { ...operation, spec: { ...operation.spec, restartWorkloads: 'System', ...spec } },
+      tokens: { known: true, value: { secrets: [], holders, log } },
+    });
+  }
+
+  it.each([
+    ['ends if no old token is in use', undefined, logged(9_000, 20), /^RemovingKeys/],
+    ['ends if the last use was before it', 321, logged(9_000, 20), /^RemovingKeys/],
+    ['waits until the log covers it', undefined, logged(9_000, 200), /^AwaitingTokens: waiting 87 s/],
+    ['names only the user of an old token', 60, logged(9_000, 20), /^OldTokensInUse: the audit log .*: \S+web$/],
+    ['counts if a log is filtered', undefined, undefined, /^OldTokensInUse: .*candidates/],
+    ['counts if a log begins too late', undefined, logged(200, 20), /^OldTokensInUse: .*candidates/],
+    ['counts if a log is no longer read', undefined, logged(9_000, 301), /^OldTokensInUse: .*candidates/],
+  ])('%s', (_what, usedAgo, log, expected) => {
+    const { reason, message } = decision([left('web', usedAgo), left('db')], log);
+    expect(`${reason}: ${message}`).toMatch(expected);
+  });
+
+  it.each([[logged(9_000, 20)], [undefined]])('ends with the skip that its block offers (log: %j)', (log) => {
+    const holders = [left('web', 60), left('db')];
+    const skip = decision(holders, log).remedies.find(({ args }) => args?.includes('--skip-workload'));
+    expect(decision(holders, log, JSON.parse(skip.patch).spec).reason).toBe('RemovingKeys');
+  });
+});
+
 describe('restarting workloads to renew their service-account tokens', () => {
   const { now } = anObservation({});
   const web = { owner: 'default/Deployment/web', pods: 2, restartable: true, lifetimes: [3_607] };

@@ -1,12 +1,13 @@
 import { POLICY_LABEL, REQUEST_ANNOTATION } from '../../../api/v1alpha1/confirmations.ts';
-import { type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey, revisionOfKey } from '../../../api/v1alpha1/key-source.ts';
 import { KEPT_BY_FLUX } from '../../../pkg/kube/products/product.ts';
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import { leakedTargets } from '../leaks.ts';
-import { fix, isDraft } from '../remedies/remedy.ts';
+import { fix, isDraft, run } from '../remedies/remedy.ts';
 import type { KeyContext } from './context.ts';
+import { TALOS_KEY_NAME } from './key-name.ts';
 import { writerFor } from './resources.ts';
 import { changesEncryption } from './targets.ts';
 
@@ -16,6 +17,8 @@ export interface GoverningPolicy {
   readonly namespace: string;
   /** It takes the encryption key from a Secret. */
   readonly suppliesKey: boolean;
+  /** It has `export.recipients`. */
+  readonly exports?: boolean;
   /** Set if the cluster is a member of an Active/Standby pair. `revision` is the last one that it completed. */
   readonly pair: { readonly role: 'Active' | 'Standby' | 'Unknown'; readonly revision: number } | undefined;
 }
@@ -67,7 +70,14 @@ function keyIsNotDerived({ shared, observation, nodes, spec }: KeyContext): Bloc
     message: `the key ${key} is shared by an Active/Standby pair, and with a key of its own the Standby could not read the Active's data`,
     remedies: [
       fix("Request the next revision from the Active's policy, which rotates the key on both sides."),
-      fix('To take this cluster out of the pair, give the new key another name, as with --key-name key2.'),
+      spec.kms === undefined && spec.provider !== 'kms'
+        ? fix(`To take this cluster out of the pair, give the new key another name, ${CLAUSES.keyName.cli} key2.`)
+        : run('To take this cluster out of the pair, first give it a local key of its own. Then move to the KMS.', [
+            'cluster',
+            'rotate-key',
+            '--key-name',
+            TALOS_KEY_NAME,
+          ]),
     ],
   };
 }

@@ -1,12 +1,13 @@
 import { restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { someNames } from '../names.ts';
-import { type Note, notes } from '../notes.ts';
+import { blocking, type Note, notes } from '../notes.ts';
 import { workloadNames } from '../workloads/names.ts';
 import { restartsApplications } from '../workloads/verdict.ts';
 import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
+import { exportNotes } from './export-wait.ts';
 import { generatorNotes } from './generator-advice.ts';
 import { ignoredOptions } from './ignored-options.ts';
 import { pruningWarning, rollbackWarning } from './key-files.ts';
@@ -26,10 +27,13 @@ export function keyNotes(context: KeyContext, encryption: EncryptionPlan | undef
   return [
     ...notes(
       'risk',
-      unready && !observation.isBehind && `The rotation cannot finish until this is fixed: ${unready.message}.`,
+      unready &&
+        !observation.isBehind &&
+        blocking(`The rotation cannot finish until this is fixed: ${unready.message}.`),
       ciphersOf(before).some(({ provider }) => provider === 'kms') &&
         'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
     ),
+    ...exportNotes(context, encryption),
     ...generatorNotes({ before, final, needsPatch: needsPatch(final, observation.hasAescbc) }),
     ...notes(
       'check',
@@ -66,10 +70,12 @@ function tokenNotes(context: KeyContext): Note[] {
       swaps &&
         'Talos before 1.14 holds one service-account key, so there is an outage. Pods get 401 from the API from the start of Issuing until every API server and then their workload has restarted.',
       secrets.length > 0 &&
-        `These token Secrets ${invalidates ? 'will stop working' : 'must be recreated during Rewriting'}: ${someNames(secrets)}.`,
-      !invalidates &&
-        context.nodes.some(({ keys: { value } }) => value.server.known && value.server.value.staleTokens > 0) &&
-        `Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). Those that Ichor does not restart will block the rotation in Rewriting.`,
+        (invalidates
+          ? `These token Secrets will stop working: ${someNames(secrets)}.`
+          : blocking(
+              `The rotation will block in Rewriting until you recreate these token Secrets: ${someNames(secrets)}.`,
+              'To let them stop working instead, use --old-tokens invalidate.',
+            )),
       !swaps &&
         (policy === 'Never' || policy === 'Wait') &&
         'No workload is restarted: restart your CNI during Rewriting, or pods may fail to start for hours.',

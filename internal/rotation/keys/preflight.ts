@@ -1,7 +1,8 @@
 import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
 import { type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
-import { firstAnswer, firstOf } from '../context.ts';
+import { furthestConfig, isTwoStagesBehind } from '../ca/behind.ts';
+import { firstAnswer, firstOf, isKnown, workers } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { configurationsFit } from '../gates/configurations-fit.ts';
 import { noOtherOperation } from '../gates/no-other-operation.ts';
@@ -33,7 +34,7 @@ export function preflight(context: KeyContext): Blocker | undefined {
       everyNodeRead,
       talosSupportsKeys,
       ({ shared }) => firstOf([configurationsFit, nothingStaged, stateHealthy], shared),
-      (each) => clusterHealthy(each, leftBehind(each)),
+      (each) => clusterHealthy(withoutShutOut(each), leftBehind(each)),
       kubernetesSupported,
       ...(context.record === undefined ? [signerInBundle, routeExists] : [noForeignKeys]),
       keysLoaded,
@@ -41,6 +42,19 @@ export function preflight(context: KeyContext): Blocker | undefined {
     ],
     context,
   );
+}
+
+/**
+ * Excuses the workers that are two stages behind the CAs of the control planes, as after a restore from the records of
+ * a rotation that was aborted. Only resuming that rotation makes them Ready.
+ */
+function withoutShutOut(context: KeyContext): KeyContext {
+  const { shared, nodes } = context;
+  if (!nodes.some((plane) => furthestConfig(shared, plane) === 'Issuing')) return context;
+  const shutOut = workers(shared)
+    .filter(isKnown)
+    .filter((worker) => isTwoStagesBehind({ ...shared, stage: 'Issuing' }, worker));
+  return { ...context, shared: { ...shared, cutOff: new Set(shutOut.map(({ name }) => name)) } };
 }
 
 /**

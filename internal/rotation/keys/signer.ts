@@ -9,7 +9,8 @@ import { memberOf } from './versions.ts';
 /** Which service-account key signs, and whether the other one is accepted. */
 export type SignerStage = RenderStage | 'Before';
 
-const OVERLAP: Readonly<Record<Position, SignerStage>> = {
+/** The stage of the service-account key at each step, if Talos can accept two keys. */
+export const OVERLAP: Readonly<Record<Position, SignerStage>> = {
   Before: 'Before',
   Add: 'Accepting',
   Promote: 'Issuing',

@@ -9,6 +9,15 @@ export {
   registerCluster,
 } from './clusters.ts';
 export { connectManagement, type Management, type ManagementOptions } from './connection.ts';
+export {
+  EXPORT_KEY,
+  type ExportRevision,
+  exportRevisions,
+  exportSecretName,
+  receiptsOfExport,
+  sealedIn,
+} from './export-revisions.ts';
+export { identityReceipts } from './exported-identity.ts';
 export type { SecretObject } from './file-secrets.ts';
 export { lacksHealthCondition, withHealthCondition } from './health-conditions.ts';
 export { hasStoredKeys, readInitialBundle } from './initial-bundle.ts';

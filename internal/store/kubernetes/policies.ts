@@ -20,12 +20,13 @@ export async function governingPolicies(client: KubeClient, cluster: Resource): 
     .catch((error: unknown) => (isKubeError(error, 'forbidden', 'not-found') ? [] : Promise.reject(error)));
   return policies
     .filter((policy) => policy.metadata.deletionTimestamp === undefined && selectsCluster(policy, cluster))
-    .map(({ metadata, spec: { etcdEncryption }, status }) => {
+    .map(({ metadata, spec: { etcdEncryption, export: exported }, status }) => {
       const entry = status?.clusters.find((each) => each.name === name);
       return {
         name: metadata.name,
         namespace,
         suppliesKey: etcdEncryption?.keySecretRef !== undefined,
+        exports: exported !== undefined,
         pair: etcdEncryption?.deterministic && { role: entry?.pair?.role ?? 'Unknown', revision: entry?.revision ?? 0 },
       };
     });

@@ -6,6 +6,7 @@ import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/
 import { type ClusterAccess, throughProxy } from '../access.ts';
 import { openArchive, revokeArchive } from '../archive.ts';
 import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
+import { KEY_RECORD_DOCUMENT } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import {
   detachBundleFile,
@@ -26,6 +27,8 @@ import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
 import { clusterLease, getCluster, listClusters } from './clusters.ts';
 import type { Management } from './connection.ts';
 import { documentStore } from './documents.ts';
+import { readPolicyExports, receiptsOfExport, visibleRevisions } from './export-revisions.ts';
+import { isIdentityExported, publishesCaOf } from './exported-identity.ts';
 import { fileSecrets } from './file-secrets.ts';
 import { type KeyCustody, keyCustody } from './key-custody.ts';
 import { unexportedIn } from './key-hold.ts';
@@ -128,6 +131,29 @@ export function openKubernetesStore(
     async isExportDue() {
       const [{ keys, receipts }, handedIn] = await Promise.all([copies.read(), store.exportedKeys()]);
       return unexportedIn(keys, [...receipts, ...handedIn]).some(isRecordFile);
+    },
+    async readKeyExport() {
+      const [{ keys, receipts }, handedIn, revisions, policies] = await Promise.all([
+        copies.read(),
+        store.exportedKeys(),
+        visibleRevisions(client, options),
+        store.policies?.(),
+      ]);
+      const isAmong = (given: readonly string[]): boolean =>
+        KEY_RECORD_DOCUMENT in keys && !unexportedIn(keys, given).includes(KEY_RECORD_DOCUMENT);
+      return {
+        isExported: isAmong([...receipts, ...handedIn]),
+        isInSnapshots: isAmong(revisions.flatMap(receiptsOfExport)),
+        policy: policies?.find(({ exports }) => exports)?.name,
+      };
+    },
+    async readIdentityExports() {
+      const { bundle } = await store.readState();
+      if (!store.isInside() && !(await publishesCaOf(client, namespace, bundle))) return undefined;
+      return {
+        isExported: await isIdentityExported(store, bundle, await copies.read()),
+        ofPolicy: await readPolicyExports(client, options),
+      };
     },
     async checkLock() {
       if (lock?.isHeld() === false) throw new StoreError('lock-lost', where, LEASE_LOST);

@@ -2,7 +2,8 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { API_VERSION } from '../../../api/v1alpha1/index.ts';
 import { ROTATION_POLICY, type RotationPolicy, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
-import { collectionPath, objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
+import { EXPORT_REVISION } from '../../../internal/store/export-revision.ts';
+import { collectionPath, exportRevisions, objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { RotationService } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { apiClient, callEveryRoute } from '../../support/api-client.ts';
@@ -293,5 +294,14 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
         ].map(isAllowed),
       ),
     ).toEqual([false, false, false, false]);
+
+    const revisions = exportRevisions(chart.controller.client, managed.store);
+    await revisions.add([], Buffer.from('sealed'), {});
+    const [own] = await revisions.list();
+    await revisions.remove(own);
+    await objectsOf(server.client, EXPORT_REVISION, namespace).create('foreign', { revision: 1, data: {} });
+    const others = objectsOf(chart.controller.client, EXPORT_REVISION, namespace);
+    const writes = [others.delete('foreign'), others.create('unlabelled', { revision: 1, data: {} })];
+    expect(await Promise.all(writes.map(isAllowed))).toEqual([false, false]);
   });
 });

@@ -28,6 +28,18 @@ it("does not replace a pair's key from a directory, even without the encryption 
   expect(isMember()).toBe(true);
 });
 
+it("moves from a pair's key to a KMS after the advised command", async () => {
+  const { ichor, isMember } = await aMember();
+  const toKms = 'cluster rotate-key --yes --kms vault=unix:///@vault';
+
+  const refused = await ichor(toKms);
+  exited(refused, 'refused');
+  exited(await ichor(`${/ichor (cluster rotate-key .*key2)/.exec(refused.stderr)[1]} --yes`));
+
+  expect(isMember()).toBe(false);
+  expect(exited(await ichor(toKms))).toContain('kms:vault');
+});
+
 it.each(['--compromised', '--key-name key2'])("replaces a pair's key with %s", async (option) => {
   const { ichor, isMember } = await aMember();
 

@@ -6,10 +6,10 @@ spec:
   failurePolicy: Ignore
   matchConstraints:
     resourceRules:
-      - apiGroups: ['', coordination.k8s.io]
+      - apiGroups: ['', apps, coordination.k8s.io]
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
-        resources: [secrets, configmaps, leases]
+        resources: [secrets, configmaps, controllerrevisions, leases]
   matchConditions:
     - name: the-controller
       expression: request.userInfo.username == '{{ include "ichor.admission.controller" . }}'
@@ -28,7 +28,7 @@ spec:
     - expression: >-
         request.resource.resource == 'leases' ? request.name.startsWith('ichor-') : variables.isLabelled || variables.isBundle
       reason: Forbidden
-      message: Ichor's controller may write only its own Secrets, ConfigMaps and Leases.
+      message: Ichor's controller may write only its own Secrets, ConfigMaps, ControllerRevisions and Leases.
     # A Secret of another type can be a service-account token or a bootstrap token.
     - expression: request.operation != 'CREATE' || variables.target.?type.orValue('Opaque') == 'Opaque'
       reason: Forbidden
