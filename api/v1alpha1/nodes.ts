@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLAUSES } from './clauses.ts';
 import { Timestamp } from './fields.ts';
 import type { Target } from './rotation.ts';
 
@@ -154,10 +155,8 @@ export const NODE_REASONS = {
     'A Talos upgrade is waiting for the next boot of this node. Reboot the node yourself to finish the upgrade, or cancel it with talosctl meta delete 0x07.',
   TimeServerUnreachable:
     'After a boot, Talos starts etcd and the kubelet only when a time server has answered. Fix NTP, or set a bootTimeout in the time settings of the machine config. Ichor checks again every minute. On an IPv6-only node this can be a false alarm, because the check in Talos tries one address of each server and prefers IPv4: add a time server by its IPv6 address.',
-  AwaitingStorage:
-    'Before a reboot, Ceph and Longhorn must be as healthy as they were before the first. Let them recover, or repair what the message names. To reboot anyway, use --ignore-storage.',
-  InvalidExclusion:
-    'Name only workers in --exclude-node or spec.excludeNodes, as kubectl get nodes shows them. A lost control plane is retired instead.',
+  AwaitingStorage: `Before a reboot, Ceph and Longhorn must be as healthy as they were before the first. Let them recover, or repair what the message names. To reboot anyway, ${CLAUSES.ignoreStorage.cli}.`,
+  InvalidExclusion: `${CLAUSES.onlyWorkers.cli}, as kubectl get nodes shows them. A lost control plane is retired instead.`,
   NodesLeftOut: 'Ichor records which excluded or vanished workers are behind. It updates one that returns in time.',
   RetiringNode: 'A lost control plane is being removed from etcd and Kubernetes.',
   RetireRefused:

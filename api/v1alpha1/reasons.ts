@@ -1,3 +1,4 @@
+import { CLAUSES } from './clauses.ts';
 import { CLIENT_REASONS } from './clients.ts';
 import { CONTROLLER_REASONS } from './controller-reasons.ts';
 import { KEY_REASONS } from './key-reasons.ts';
@@ -35,8 +36,7 @@ export const REASONS = {
   NameReused:
     'An operation with this name has already completed on this cluster, so this one does not run. Delete it. To rotate again, use another name.',
   // Failures to read the nodes or Kubernetes.
-  MachineUnknown:
-    'If no node answers, check the route, VPN or proxy between Ichor and the cluster. Otherwise check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address. To continue without a worker, pass --exclude-node; if it misses the rotation, it may need a reset to rejoin.',
+  MachineUnknown: `If no node answers, check the route, VPN or proxy between Ichor and the cluster. Otherwise check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, ${CLAUSES.anyAddress.cli}. To continue without a worker, ${CLAUSES.withoutWorker.cli}; if it misses the rotation, it may need a reset to rejoin.`,
   MachineUntrusted:
     'The node rejects the client certificate, or serves a certificate from an unknown CA. Compare the fingerprints with ichor cluster status.',
   MachineInMaintenance:
@@ -46,7 +46,8 @@ export const REASONS = {
   KubernetesUnknown:
     'No Kubernetes API server is reachable. Check the route, VPN or proxy between Ichor and the cluster, and then the control planes. The rotation continues when one responds.',
   // Reasons from the health checks before a node is changed.
-  EtcdNotWhole: 'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then.',
+  EtcdNotWhole:
+    'etcd is unhealthy. Power on the node named in the message, or fix its member; Ichor restarts nothing until then.',
   EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl etcd alarm disarm.',
   EtcdPkiNotLoaded: 'The node has not loaded the etcd certificates for this stage. Check its log with talosctl dmesg.',
   ApiServerNotReady:

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLAUSES } from './clauses.ts';
 import { adviceFor, type Reason } from './reasons.ts';
 
 /** What a remedy does, for code that must tell remedies apart. Descriptions and arguments are only for printing. */
@@ -83,7 +84,7 @@ export function adviceText(
 /** One remedy as text. */
 export function remedyText(remedy: Remedy, commandText?: CommandText): string {
   const { action, description, args = [] } = remedy;
-  if (action === 'rerun') return `${description} Repeat the command with ${args.join(' ')}`;
+  if (action === 'rerun') return `${description} ${CLAUSES.rerun.cli} ${args.join(' ')}`;
   const command = remedyCommand(remedy, commandText);
   return command === undefined ? description : `${description} Run: ${command}`;
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLAUSES } from './clauses.ts';
 import { Fingerprint, Timestamp } from './fields.ts';
 import { KEY_TARGETS } from './key-rotation.ts';
 import { RotationSource } from './source.ts';
@@ -105,8 +106,7 @@ export const ROTATION_REASONS = {
   SourceRefused:
     'The bundle to rotate to cannot be used, and no node was changed. Fix what the message names. An operation that names a Secret starts once that Secret is corrected. Otherwise, abort it and start again.',
   RevokingToken: 'Ichor deletes the Secret of the old bootstrap token. Running kubelets do not use it.',
-  JoinSecretUnsupported:
-    'This cluster cannot rotate the target now. Do what the message says, or leave the target out with --only.',
+  JoinSecretUnsupported: `This cluster cannot rotate the target now. Do what the message says, or ${CLAUSES.omitTarget.cli}.`,
   MeshDown:
     'A KubeSpan tunnel is down. Before a trial of the cluster identity, fix it: see talosctl get kubespanpeerstatuses. During a trial, wait: unless the tunnels come back, Talos restores the old identity after three minutes.',
   RestartingApid:

@@ -52,8 +52,8 @@ export function explainError(error: unknown): Explained {
     return { exit: 'detached', message: 'interrupted; run the same command again', advice: undefined };
   }
   if (!(error instanceof Error)) return { exit: 'internal', message: String(error), advice: undefined };
-  if (error.name === 'StoreError' && 'kind' in error && error.kind === 'locked') {
-    return { exit: 'locked', message: error.message, advice: undefined };
+  if (error.name === 'StoreError' && 'kind' in error && (error.kind === 'locked' || error.kind === 'tracked')) {
+    return { exit: error.kind === 'locked' ? 'locked' : 'refused', message: error.message, advice: undefined };
   }
   if (error.name === 'LabError') return explainLab(error);
   if (error.name === 'BundleError' && 'kind' in error && error.kind === 'recipient') {
@@ -65,6 +65,18 @@ export function explainError(error: unknown): Explained {
     return { exit, message: error.message, advice: advice || undefined };
   }
   return { exit: 'internal', message: `${error.name}: ${error.message}`, advice: error.stack };
+}
+
+/** Whether an error may mean that the user has no talosconfig that works. */
+export function lacksTalosconfig(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { message, advice } = explainError(error);
+  const kind = `${error.name} ${'kind' in error ? error.kind : ''}`;
+  return (
+    /^(StoreError missing|TalosError untrusted)/.test(kind) ||
+    /^talosconfig .*does not exist|CURRENT_TALOSCONFIG/.test(`${message} ${advice}`) ||
+    lacksTalosconfig(error.cause)
+  );
 }
 
 /** A lab error includes its own advice. */

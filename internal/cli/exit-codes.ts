@@ -13,7 +13,7 @@ export const EXIT_CODES = {
   },
   handoff: {
     code: 5,
-    meaning: 'the rotation is waiting for you to complete the hand-off, or to approve the new keys',
+    meaning: 'the rotation is waiting for you: the hand-off, a manual restart, an approval or an export',
   },
   directory: { code: 6, meaning: 'a file, the cluster directory or the bundle Secret is missing or unusable' },
   unreachable: { code: 7, meaning: 'a node or an API server is unreachable or rejected a request' },

@@ -1,4 +1,5 @@
-import { basename, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { type BundleCredentials, type BundleDocument, BundleError } from '../../pkg/bundle/index.ts';
 import { readLimited, readProblem } from '../../pkg/files/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
@@ -7,12 +8,13 @@ import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
 import { isRegistered, registeredWarning } from '../operations/registration.ts';
 import { ALL_RECIPIENTS } from '../store/command-line.ts';
+import { dropSavedTalosconfigs } from '../store/directory/talosconfig-copies.ts';
 import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
 import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
-import { withNearbyFolders } from './missing-bundle.ts';
+import { MissingBundleError, withNearbyFolders } from './missing-bundle.ts';
 import { restoreAdvice, warnIfOutdated } from './outdated-bundle.ts';
 import { printLine } from './output.ts';
 
@@ -54,7 +56,9 @@ export function directoryOf({
   if (argument !== undefined && isPath(argument)) return resolve(workingDirectory, argument);
   if (findBundle(workingDirectory) !== undefined || argument === undefined) return workingDirectory;
   const named = resolve(workingDirectory, argument);
-  return findBundle(named) === undefined && !isRegistered(named) ? workingDirectory : named;
+  // A cluster directory that has lost its bundle still has its audit trail.
+  const isCluster = findBundle(named) !== undefined || isRegistered(named) || existsSync(join(named, 'audit.jsonl'));
+  return isCluster ? named : workingDirectory;
 }
 
 /** The cluster's name in the NAME argument. A shell completes that to a path, such as `prod/` or `./prod`. */
@@ -92,16 +96,22 @@ export async function openCluster(
     defaultTalosconfig: defaultTalosconfigOf(environment),
     defaultKubeconfigs: defaultKubeconfigsOf(environment),
     access: accessOf(invocation.options),
+    homeDirectory: environment.homeDirectory,
     clock: environment.clock,
   };
   let credentials = await credentialsOf(invocation);
   const first = await environment.openStore({ ...location, credentials }).catch(async (error: unknown) => {
     if (!(error instanceof StoreError) || error.kind !== 'missing') throw error;
-    throw await withNearbyFolders(error, directory, environment.workingDirectory);
+    const bare = await environment.openStore({ ...location, credentials, mayLackBundle: true }).catch(() => undefined);
+    const advice = bare && (await restoreAdvice(invocation, bare));
+    if (!bare || !advice) throw await withNearbyFolders(error, directory, environment.workingDirectory);
+    if (!restores) throw new MissingBundleError('directory', error.message, advice, error);
+    return bare;
   });
   for (const repair of first.repairs) output.say(`note: ${repair}`);
   let store = first;
-  if (bundle) {
+  const isReadable = bundle && existsSync(first.kept.bundlePath);
+  if (isReadable) {
     const asked = await passphraseFor(() => first.readBundle(), environment).catch((error: unknown) => {
       // `usableBundle` reports that.
       if (!(error instanceof BundleError)) throw error;
@@ -112,7 +122,7 @@ export async function openCluster(
       store = await environment.openStore({ ...location, credentials });
     }
   }
-  const document = bundle ? await usableBundle(invocation, store, restores === true) : undefined;
+  const document = isReadable ? await usableBundle(invocation, store, restores === true) : undefined;
   if (bundle && !restores && !assesses) await warnIfOutdated(invocation, store);
   if (purpose !== undefined) await lockCluster(store, invocation, purpose);
   const opened = store;
@@ -122,7 +132,10 @@ export async function openCluster(
     store: opened,
     files: credentialFiles(directory),
     recipients: document && (await recipientsFor(document, credentials)),
-    [Symbol.asyncDispose]: () => giveBack(opened, output),
+    async [Symbol.asyncDispose]() {
+      if (bundle) await dropSavedTalosconfigs(opened);
+      await giveBack(opened, output);
+    },
   };
 }
 

@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
 import { Argument, Command as CommanderCommand, CommanderError, Option } from 'commander';
 import { ClusterNameError } from '../operations/cluster-name.ts';
-import { CliError, type Explained, explainError } from './cli-error.ts';
+import { CliError, type Explained, explainError, lacksTalosconfig } from './cli-error.ts';
 import { type Command, flag, type OptionSpec, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -9,6 +9,7 @@ import { type ExitName, exitCode } from './exit-codes.ts';
 import { reflowFor, wrapFor } from './layout/wrap.ts';
 import { optionGroups } from './option-groups.ts';
 import { createOutput, mayColor, type OutputFormat } from './output.ts';
+import { withOwnPod } from './own-pod.ts';
 import { withNotices } from './progress/watched-environment.ts';
 import { programHelp, shortHelp } from './short-help.ts';
 import { runWithinTimeout } from './timeout.ts';
@@ -44,7 +45,12 @@ export async function runCli(
     return exitCode(exit);
   } catch (error) {
     if (error instanceof CommanderError) return exitCode(error.exitCode === 0 ? 'ok' : 'usage');
-    return exitCode(reportError(explainWith(error, spaced), environment));
+    const explained = explainWith(error, spaced);
+    const copies = lacksTalosconfig(error)
+      ? await (await import('./talosconfig-copies.ts')).copiesAdvice(environment)
+      : [];
+    const advice = [explained.advice ?? [], copies].flat().join('\n') || undefined;
+    return exitCode(reportError({ ...explained, advice }, environment));
   }
 }
 
@@ -178,7 +184,7 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, c
     refuseEmpty(added);
     const options = added.opts();
     const format = (text(options, 'output') ?? 'text') as OutputFormat;
-    const watched = command.isServer ? environment : withNotices(environment);
+    const watched = withOwnPod(command.isServer ? environment : withNotices(environment));
     using _notices = watched.notices;
     const output = createOutput(watched, format, flag(options, 'verbose'));
     const [argument, secondArgument] = added.args;

@@ -1,7 +1,7 @@
 import type { OperationStage, OperationStatus, Reason } from '../../api/v1alpha1/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createOutput } from '../cli/output.ts';
-import { createStepPrinter } from '../cli/progress/steps.ts';
+import { createStepPrinter, timeOfDay } from '../cli/progress/steps.ts';
 import type { World } from '../simulator/index.ts';
 
 /** Prints the progress of an operation, and points out what changes in the two clusters. */
@@ -30,7 +30,7 @@ export function createNarrator(world: World, secret: string, say: (line: string)
   const clock = { ...host, now: () => host.monotonic() - start };
   const sink = { isTerminal: false, columns: 80, write: (text: string) => say(text.trimEnd()) };
   const printStep = createStepPrinter(createOutput({ stdout: sink, stderr: sink, env: {} }, 'text'), clock);
-  const pointOut = (text: string): void => say(`${new Date(clock.now()).toISOString().slice(11, 19)} * ${text}`);
+  const pointOut = (text: string): void => say(`${timeOfDay(clock)} * ${text}`);
   const told = new Set<string>();
   const bootIds = new Map(world.machines().map(({ name, bootId }) => [name, bootId]));
   let knownFiles: readonly string[] = ['secrets.yaml'];

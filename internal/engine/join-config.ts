@@ -1,16 +1,31 @@
 import { CA_TARGETS, type TalosOperation, type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
-import { readMachineConfig, renderStage } from '../../pkg/machineconfig/index.ts';
+import {
+  type RenderOptions,
+  readLayout,
+  readMachineConfig,
+  renderJoinSecrets,
+  renderLayout,
+  renderStage,
+  setSigner,
+} from '../../pkg/machineconfig/index.ts';
 import { trustStrayCas } from '../../pkg/machineconfig/strays.ts';
+import { pickJoinSecrets } from '../../pkg/pki/index.ts';
 import { controlPlanes, isKnown } from '../rotation/context.ts';
+import { type Progress, positionAt, positionThatReads } from '../rotation/history/stranded.ts';
+import { layoutAt } from '../rotation/keys/route.ts';
+import { OVERLAP } from '../rotation/keys/signer.ts';
 import { joinChange, storedChange } from '../rotation/membership/join-change.ts';
 import type { MachineObservation } from '../rotation/observation.ts';
 import { contextOf } from '../rotation/tracks.ts';
+import { readJoinRecord } from '../store/join-record.ts';
+import { readKeyRecord, type StoredKeyRecord } from '../store/key-record.ts';
 import { readCurrentLayout } from '../store/retired-keys.ts';
 import type { Actor } from './act/actor.ts';
 import { EffectRefusedError } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
 import { secretsInBundle, secretsInConfig, secretsInLayout } from './leaks/held.ts';
+import { type CaChange, changesOf } from './material.ts';
 import type { ObserveInput } from './observe/observe.ts';
 import type { ClusterState, EngineStore } from './ports.ts';
 import { engineTracks, observeOperation } from './tracks.ts';
@@ -82,6 +97,53 @@ export async function renderImportedConfig(store: EngineStore, config: string, w
 }
 
 /**
+ * Renders a join config from the records of a rotation that has no operation. Its encryption keys are those of the step
+ * that reads what `config` reads, because the nodes must be at one of the rotation's steps for it to resume.
+ */
+export async function renderStrandedConfig(
+  store: EngineStore,
+  { stage, join }: Progress,
+  config: string,
+  where: string,
+): Promise<JoinConfig> {
+  const { role } = readMachineConfig(config, where);
+  const state = await store.readState();
+  const cas = changesOf(state).filter((each) => !isSameCa(each));
+  const secrets = (await readJoinRecord(store, state.bundle))?.new ?? {};
+  const keys = role === 'controlplane' ? await readKeyRecord(store, state.bundle) : undefined;
+  const options = { talosVersion: assumedVersion(undefined, config, where), where };
+  let text = renderJoinSecrets(withStrays(state, config, where), pickJoinSecrets(secrets, join), where);
+  if (stage !== 'Before') text = renderStage(text, cas, stage, options);
+  if (keys !== undefined) text = withKeys(text, { keys, stage, state }, options);
+  const switched = stage === 'Before' ? [] : [...cas.map(({ target }) => target), ...(keys?.targets ?? [])];
+  await refuseOtherBundle(store, text, { where, except: [...switched, ...join] });
+  return { text, role, isFromStore: true };
+}
+
+function isSameCa(change: CaChange): boolean {
+  return change.old.certificate.fingerprint === change.new.certificate.fingerprint;
+}
+
+function withKeys(
+  config: string,
+  { keys, stage, state }: { keys: StoredKeyRecord; stage: Progress['stage']; state: ClusterState },
+  options: Required<RenderOptions>,
+): string {
+  const { where } = options;
+  const route = keys.encryption?.route;
+  const position = route ? positionThatReads(route, stage, readLayout(config, where)) : positionAt(stage);
+  const text = route ? renderLayout(config, layoutAt(route, position), where) : config;
+  const [old, next] = [(state.previous ?? state.bundle).serviceAccount, keys.keys['service-account']];
+  const signing = OVERLAP[position];
+  if (next === undefined || signing === 'Before') return text;
+  // A config without the documents of Talos 1.14 may be for a release that has room for only one key.
+  const hasOneKey = route === undefined && readMachineConfig(config, where).minimumTalos === undefined;
+  return hasOneKey || old.fingerprint === next.fingerprint
+    ? setSigner(text, next, options)
+    : renderStage(text, [{ target: 'service-account', old, new: next }], signing, options);
+}
+
+/**
  * Makes a config also trust the CAs left by a rotation whose store was lost. Other nodes may still have certificates
  * from them.
  */
@@ -96,10 +158,12 @@ function withStrays({ lost, bundle }: ClusterState, config: string, where: strin
  * The Talos version to render for when no control plane answers. A guess is enough: the version only decides which
  * configs are refused, and the rotation checked the nodes' versions at its start.
  */
-function assumedVersion({ status }: TalosOperation, config: string, where: string): string {
+function assumedVersion(operation: TalosOperation | undefined, config: string, where: string): string {
   const { minimumTalos, encryption } = readMachineConfig(config, where);
   // Talos 1.14 refuses a control plane without encryption.
-  return status.keyRotation?.members?.[0]?.talos ?? minimumTalos ?? (encryption === undefined ? 'v1.13' : 'v1.14');
+  return (
+    operation?.status.keyRotation?.members?.[0]?.talos ?? minimumTalos ?? (encryption === undefined ? 'v1.13' : 'v1.14')
+  );
 }
 
 async function refuseOtherBundle(

@@ -4,6 +4,9 @@ import type { ClusterContext } from './cluster-view.ts';
 
 const USER_ACTION = 'user-action';
 
+/** How the message of a user's deletion or abort ends. */
+export const DELETED = 'deleted the operation';
+
 /** Adds what a user did to the cluster's audit trail. `message` names the user. */
 export function auditUserAction(
   { store, clock }: Omit<ClusterContext, 'view'>,

@@ -15,8 +15,8 @@ import { readValues } from '../store/changes.ts';
 import { readHistory } from '../store/cluster-history.ts';
 import type { AuditEntry, ClusterStore } from '../store/index.ts';
 import { readLeaks } from '../store/leaked-secrets.ts';
-import { unexportedName } from '../store/owner-steps.ts';
-import { isUserAction } from './audit.ts';
+import { readBundleFacts } from '../store/owner-steps.ts';
+import { DELETED, isUserAction } from './audit.ts';
 
 /** What an abort did. proto/ichor/v1/operation.proto describes the fields. */
 export interface FinishedAbort {
@@ -45,8 +45,13 @@ export interface PastAbort {
 
 /** The operations whose last step was the end of an abort, newest first. */
 export async function readAborts(store: ClusterStore): Promise<PastAbort[]> {
-  const entries = (await store.readAudit()).entries.filter((entry) => !isUserAction(entry));
-  const ends = [...new Map(entries.map((entry) => [entry.operation, entry])).values()]
+  const { entries } = await store.readAudit();
+  // An operation that is deleted before the engine has taken it has only the user's entry. Any step overrides that.
+  const unstarted = entries
+    .filter((entry) => isUserAction(entry) && entry.stage === 'Pending' && entry.message.endsWith(DELETED))
+    .map((entry) => ({ ...entry, effect: 'abandon', message: `${entry.message} before it had changed anything` }));
+  const steps = [...unstarted, ...entries.filter((entry) => !isUserAction(entry))];
+  const ends = [...new Map(steps.map((entry) => [entry.operation, entry])).values()]
     .filter(({ effect, outcome }) => effect === 'abandon' && outcome === 'ok')
     .sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
   const history = ends.length === 0 ? [] : (await readHistory(store)).changes;
@@ -80,11 +85,15 @@ export async function readFinishedAbort(store: ClusterStore, name: string): Prom
   const replacing = operations
     .filter((each) => isLeakResponse(each) && isUnderWay(each) && !isRefused(each))
     .flatMap((each) => targetsOfOperation(each));
-  const leaks = (await readLeaks(store)).filter((leak) => recordedValue(leak) === values[leak.target]);
+  // A leak that was declared after this operation began is the matter of its own response.
+  const startedAt = Date.parse(changes[0]?.startedAt ?? entry.time);
+  const leaks = (await readLeaks(store))
+    .filter(({ operation, listedAt }) => operation === name || Date.parse(listedAt) <= startedAt)
+    .filter((leak) => recordedValue(leak) === values[leak.target]);
   const steps = [
     ...stepsAfterAbort(stage, discarded, store.directory),
     ...(discarded.includes('etcd') ? [REBOOT_STEP] : []),
-    ...(replaced.length > 0 ? afterBundleChange({ unexported: await unexportedName(store) }) : []),
+    ...(replaced.length > 0 ? afterBundleChange(await readBundleFacts(store)) : []),
   ];
   return {
     time: entry.time,

@@ -1,11 +1,11 @@
-import { ROTATION_FINALIZER, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { ROTATION_FINALIZER, restartPolicyOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { copyAnnotations } from '../rotation/owner-steps/copies.ts';
 import { isOvertakenBy } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { saveSourceBundle } from '../store/source-bundle.ts';
 import { notItsTurn } from './admission/rotation.ts';
 import { OperationError } from './error.ts';
-import { draftOperation, operationUnderWay } from './operations.ts';
+import { changeSpec, draftOperation, operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
 import { earlierResponseAnnotation, leakAnnotation } from './recovery/declaration.ts';
 import { dropOperation } from './recovery/leftovers.ts';
@@ -40,5 +40,7 @@ export async function startOperation(
   // The controller ends overtaken responses itself, and keeps the objects, because a GitOps tool would recreate them.
   for (const each of store.directory === undefined ? [] : await store.listOperations())
     if (isOvertakenBy(each, created)) await dropOperation(store, each);
-  return created;
+  // An outdated CRD fills in its own default for a spec that names no restart policy.
+  const restartWorkloads = restartPolicyOf(plan.spec);
+  return restartPolicyOf(created.spec) === restartWorkloads ? created : changeSpec(store, name, { restartWorkloads });
 }

@@ -1,6 +1,6 @@
 import { awaitsOutcomes, failingWorkloads } from '../../api/v1alpha1/index.ts';
 import type { PolicyClusterStatus, RunKind } from '../../api/v1alpha1/resources/index.ts';
-import type { Due } from './due.ts';
+import { type Due, mayRotate } from './due.ts';
 import { type ObservedCluster, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
 import { hasOnlyPlaneFault, isExposed, mayStart } from './readiness.ts';
 import { durationMs, timestamp } from './time.ts';
@@ -82,6 +82,6 @@ export function canaryTurn(
   if (change !== undefined) return change.kind;
   if (followers.some(({ tracked, due }) => due.some((each) => isAhead(observation, canary.tracked, tracked, each))))
     return undefined;
-  const due = [canary, ...followers].flatMap((each) => each.due);
+  const due = [canary, ...followers].flatMap((each) => each.due).filter(({ kind }) => mayRotate(canary.tracked, kind));
   return due.sort((a, b) => a.at - b.at)[0]?.kind;
 }

@@ -231,6 +231,24 @@ describe('a policy for several clusters', () => {
   const names = ['a', 'b', 'c', 'canary'];
   const rollout = { canary: 'canary', soak: '2h', maxParallel: 2 };
 
+  it.each([
+    ['a follower', 'a', ['b', 'c', 'canary']],
+    // The others' keys wait, because the canary cannot go first.
+    ['the canary', 'canary', []],
+  ])('skips the encryption key of %s whose export would not count', (_name, own, expected) => {
+    const world = adopted({ rollout, talosToken: { interval: '7d' } }, names);
+    world.cluster(own).exportProblem = 'no export';
+    const rotated = (kind: string): string[] =>
+      names.filter((name) => world.status(name)?.lastRuns.some((run) => run.kind === kind));
+
+    world.step(WEEK, { crash: true });
+    for (let round = 0; round < 12; round++)
+      for (const action of world.step(3 * HOUR)) world.complete(action.split(' ')[1]);
+
+    expect([rotated('etcdEncryption'), rotated('talosToken')]).toEqual([expected, names]);
+    expect(world.policy.status?.conditions[0]).toMatchObject({ status: 'False', reason: 'ExportRequired' });
+  });
+
   it('rotates the canary cluster first, and the rest maxParallel at a time once the canary has been Ready for the soak time', () => {
     const world = adopted({ rollout }, names);
 

@@ -11,6 +11,11 @@ export interface Due {
   readonly isChange: boolean;
 }
 
+/** Whether the policy may ever start this kind of rotation on the cluster as it is. */
+export function mayRotate({ cluster }: Tracked, kind: RunKind): boolean {
+  return kind !== 'etcdEncryption' || cluster.exportProblem === undefined;
+}
+
 /** The next rotation of each kind, earliest first. */
 export function dueRotations(observation: PolicyObservation, tracked: Tracked): Due[] {
   const { now, settings, policy } = observation;
@@ -29,7 +34,8 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
     if (kind === 'etcdEncryption') return isChanged ? changedAt : keyDue(tracked, kind, interval);
     return keyDue(tracked, kind, policy.spec[kind]?.interval);
   }
-  return RUN_KINDS.map((kind) => ({ kind, at: dueAt(kind), isChange: isChanged && kind === 'etcdEncryption' }))
+  return RUN_KINDS.filter((kind) => mayRotate(tracked, kind))
+    .map((kind) => ({ kind, at: dueAt(kind), isChange: isChanged && kind === 'etcdEncryption' }))
     .filter(({ at }) => Number.isFinite(at))
     .sort((a, b) => a.at - b.at);
 }

@@ -36,7 +36,7 @@ export function rollOut(observation: PolicyObservation, clusters: readonly Track
   let running = [...results.values()].filter(({ status }) => status.current !== undefined).length;
   for (const candidate of candidates.toSorted((a, b) => (a.due[0]?.at ?? now) - (b.due[0]?.at ?? now))) {
     const turn = turnOf(observation, candidate, { clusters, candidates });
-    if (turn === undefined) settle(candidate.tracked, wrongKey(observation, candidate.tracked) ?? UP_TO_DATE);
+    if (turn === undefined) settle(candidate.tracked, idleVerdict(observation, candidate.tracked));
     else if (gate !== undefined) settle(candidate.tracked, gate);
     else if (typeof turn !== 'string') settle(candidate.tracked, turn);
     else if (running >= maxParallel)
@@ -47,6 +47,12 @@ export function rollOut(observation: PolicyObservation, clusters: readonly Track
     }
   }
   return clusters.map((tracked) => results.get(tracked.cluster.name) ?? tracked);
+}
+
+/** The state of a cluster that has no rotation to start. */
+function idleVerdict(observation: PolicyObservation, tracked: Tracked): Verdict {
+  const { exportProblem } = tracked.cluster;
+  return exportProblem ? waiting('ExportRequired', exportProblem) : (wrongKey(observation, tracked) ?? UP_TO_DATE);
 }
 
 /** The state of a cluster that is already rotating, or that cannot start regardless of the other clusters. */

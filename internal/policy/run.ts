@@ -1,6 +1,7 @@
 import { isAtLeast, type Reason, rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type PolicyRun, RUN_ANNOTATIONS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
 import { approvalOf } from './approval.ts';
+import { mayRotate } from './due.ts';
 import {
   blocked,
   type PolicyAction,
@@ -65,7 +66,7 @@ export function amend(observation: PolicyObservation, tracked: Tracked): Tracked
   const { status, cluster } = tracked;
   const run = status.current;
   if (run === undefined) return tracked;
-  if (run.state === 'Claimed' && spec[run.kind] === undefined)
+  if (run.state === 'Claimed' && (spec[run.kind] === undefined || !mayRotate(tracked, run.kind)))
     return { ...tracked, status: { ...status, current: undefined } };
   const isTimed =
     spec.etcdEncryption?.deterministic?.activationPolicy === 'timed-approval' && cluster.side?.role !== 'Standby';

@@ -69,6 +69,8 @@ function ready(
   if (unreadable !== undefined) return not('StandbyCannotRead', unreadable);
   const held = canaryFailure(observation, clusters);
   if (held !== undefined) return not('RolloutStopped', held);
+  const unsaved = observation.clusters.find(({ exportProblem, rival }) => exportProblem && rival === undefined);
+  if (unsaved !== undefined) return not('ExportRequired', `${unsaved.name}: ${unsaved.exportProblem}`);
   const reason = policy.spec.suspend ? 'Suspended' : 'Scheduled';
   return { type: 'Ready', status: 'True', reason, message: 'the policy is valid and no cluster is blocked' };
 }

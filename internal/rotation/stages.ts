@@ -6,6 +6,7 @@ import { type Context, cordonedByUs, firstOf, type Step } from './context.ts';
 import { act, blockedBy, type Decision } from './decision.ts';
 import { BEFORE_CHANGE } from './gates/index.ts';
 import { hold } from './hold.ts';
+import { awaitExport } from './keys/export-wait.ts';
 import { approveNodes } from './membership/approvals.ts';
 import { merged } from './merged.ts';
 import { switchNoted } from './outcomes/switches.ts';
@@ -46,7 +47,8 @@ export function stagesFor({ observation, targets }: Context): OpenStage[] {
 function leave(context: Context, current: OpenStage): Decision {
   if (current === 'Pending') return start(context);
   const next = stagesFor(context).find((stage) => !isAtLeast(current, stage));
-  if (next !== undefined) return awaitClients(context.observation, next) ?? enter(context, next);
+  if (next !== undefined)
+    return awaitExport(context, next) ?? awaitClients(context.observation, next) ?? enter(context, next);
   const message = context.tracks.map((track) => track.outcome(context)).join('; ');
   const after = leftUnverified(context.observation.operation);
   return act({ kind: 'enter-stage', stage: 'Done' }, 'Completed', message, after && { after });

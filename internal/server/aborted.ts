@@ -6,7 +6,7 @@ import { AbortedSchema, type Operation, OperationSchema } from '../../proto/gene
 import { OperationError } from '../operations/error.ts';
 import { readAborts, readFinishedAbort } from '../operations/finished-abort.ts';
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
-import { stepMessage, withSelection } from './steps.ts';
+import { pageText, stepMessage } from './steps.ts';
 
 /** The rotations that an abort has removed, for a list. One that had changed nothing is left out. */
 export async function abortedOperations(
@@ -26,7 +26,7 @@ export async function abortedOperations(
 
 /** Awaits the lookup of an operation. If an abort has removed it, the NotFound error has the detail `Aborted`. */
 export async function orAborted(
-  { store, selection }: FleetCluster,
+  cluster: FleetCluster,
   name: string,
   lookup: Promise<TalosOperation>,
 ): Promise<TalosOperation> {
@@ -35,13 +35,13 @@ export async function orAborted(
   } catch (error) {
     if (!(error instanceof OperationError) || error.exit !== 'not-found') throw error;
     // The operation is not found even if the rest of the store is unreadable.
-    const abort = await readFinishedAbort(store, name).catch(() => undefined);
+    const abort = await readFinishedAbort(cluster.store, name).catch(() => undefined);
     if (abort === undefined) throw error;
     const value = {
       ...abort,
       time: timestampFromMs(Date.parse(abort.time)),
-      message: withSelection(abort.message, selection),
-      nextSteps: abort.steps.map((step) => stepMessage(step, selection)),
+      message: pageText(abort.message, cluster),
+      nextSteps: abort.steps.map((step) => stepMessage(step, cluster)),
     };
     throw new ConnectError(error.message, Code.NotFound, undefined, [{ desc: AbortedSchema, value }]);
   }

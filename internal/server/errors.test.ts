@@ -8,6 +8,6 @@ it.each([
 ])('logs an unexpected error unless the caller has left (%s)', (code, expected, warnings) => {
   const warn = vi.fn();
 
-  expect(connectErrorOf(Object.assign(new Error('cannot write'), { code }), { warn }).code).toBe(expected);
+  expect(connectErrorOf(Object.assign(new Error('cannot write'), { code }), { warn }, false).code).toBe(expected);
   expect(warn).toHaveBeenCalledTimes(warnings);
 });

@@ -1,4 +1,5 @@
 import { Code, ConnectError, type Interceptor } from '@connectrpc/connect';
+import { inBrowser } from '../../api/v1alpha1/index.ts';
 import { redactKeys } from '../../pkg/pki/index.ts';
 import { type FailureKind, OperationError } from '../operations/error.ts';
 import { StoreError, type StoreErrorKind } from '../store/index.ts';
@@ -35,10 +36,12 @@ const BY_NAME: Readonly<Record<string, Code>> = {
 };
 
 /** Converts an error to the one that the caller receives. The details of an unexpected error are only logged. */
-export function connectErrorOf(error: unknown, log: Logger): ConnectError {
+export function connectErrorOf(error: unknown, log: Logger, hasController: boolean): ConnectError {
   if (error instanceof ConnectError) return error;
-  if (error instanceof OperationError)
-    return new ConnectError(redactKeys(`${error.message}\n${error.advice ?? ''}`.trim()), BY_FAILURE[error.exit]);
+  if (error instanceof OperationError) {
+    const text = inBrowser(`${error.message}\n${error.advice ?? ''}`.trim(), hasController);
+    return new ConnectError(redactKeys(text), BY_FAILURE[error.exit]);
+  }
   if (error instanceof Error) {
     // The browser has left the page while a stream was writing to it.
     if ('code' in error && error.code === 'ERR_STREAM_DESTROYED') return new ConnectError(error.message, Code.Canceled);
@@ -51,12 +54,12 @@ export function connectErrorOf(error: unknown, log: Logger): ConnectError {
 }
 
 /** Applies `connectErrorOf` to every call and every stream. */
-export function translateErrors(log: Logger): Interceptor {
+export function translateErrors(log: Logger, hasController: boolean): Interceptor {
   async function* translated<T>(messages: AsyncIterable<T>): AsyncIterable<T> {
     try {
       yield* messages;
     } catch (error) {
-      throw connectErrorOf(error, log);
+      throw connectErrorOf(error, log, hasController);
     }
   }
   return (next) => async (request) => {
@@ -64,7 +67,7 @@ export function translateErrors(log: Logger): Interceptor {
       const response = await next(request);
       return response.stream ? { ...response, message: translated(response.message) } : response;
     } catch (error) {
-      throw connectErrorOf(error, log);
+      throw connectErrorOf(error, log, hasController);
     }
   };
 }

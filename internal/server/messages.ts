@@ -6,6 +6,7 @@ import {
   type CommandText,
   failingWorkloads,
   handoffToken,
+  inBrowser,
   isCaTarget,
   KEY_TARGETS,
   operationAbandonable,
@@ -25,8 +26,9 @@ import type {
   PolicyOverview,
   Selection,
 } from '../operations/fleet/fleet.ts';
-import { operationStanding, type Stop } from '../operations/status/progress.ts';
-import { progressTable, stageProgressOf, type TableNode } from '../operations/status/progress-table.ts';
+import { powerOnFor } from '../operations/recovery/down-nodes.ts';
+import { operationStanding, type Standing, type Stop } from '../operations/status/progress.ts';
+import { stageProgressOf } from '../operations/status/progress-table.ts';
 import { replacementsOf } from '../rotation/history/changes.ts';
 import { abortWarning } from '../rotation/owner-steps/aborted-hand-off.ts';
 import { downAtHandOff, isHandOffComplete, stepsBeforeSwitch } from '../rotation/owner-steps/before-switch.ts';
@@ -36,9 +38,10 @@ import { staleWorkloadsOf } from '../rotation/workloads/listed.ts';
 import { stepClause } from '../rotation/workloads/steps.ts';
 import { readHandOff } from '../store/owner-steps.ts';
 import { clientFields } from './clients.ts';
+import { gridOf, sinceReading } from './node-states.ts';
 import { type Related, relatedTo, replacedOperation } from './related.ts';
-import { resultOf } from './result.ts';
-import { commandWords, forBrowser, stepMessage, withoutBareFlags, withSelection } from './steps.ts';
+import { evidenceOf, resultOf } from './result.ts';
+import { commandWords, pageText, stepMessage } from './steps.ts';
 import { workloadFields } from './workloads.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
@@ -68,10 +71,11 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
 /** A cluster's message with the commands that its page shows. */
 export function detailedCluster(overview: ClusterOverview, selection: Selection): Cluster {
   const cluster = clusterMessage(overview);
+  const page = { namespace: overview.namespace, selection };
   for (const step of [cluster.next, ...cluster.choices.map((each) => each.step)])
-    if (step !== undefined)
-      step.description = withSelection(forBrowser(step.description, overview.namespace !== ''), selection);
-  for (const problem of cluster.policyProblems) problem.message = withSelection(problem.message, selection);
+    if (step !== undefined) step.description = pageText(step.description, page);
+  for (const problem of cluster.policyProblems) problem.message = pageText(problem.message, page);
+  for (const finding of cluster.findings) finding.message = inBrowser(finding.message, overview.namespace !== '');
   return { ...cluster, exportCommand: `ichor ${commandWords('cluster bundle-export', selection)}` };
 }
 
@@ -108,14 +112,16 @@ export function operationMessage(
   }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor' | 'selection'> & Partial<Pick<FleetCluster, 'store'>>,
   operation: TalosOperation,
   stop: Stop | undefined,
-  nodes?: readonly NodeOverview[],
+  read?: readonly NodeOverview[],
 ): Operation {
+  const nodes = read && sinceReading(read, [operation]);
   const { metadata, status } = operation;
   const targets = targetsOfOperation(operation);
   const rewrite = status.keyRotation?.rewrite;
-  const standing = operationStanding(operation, stop);
+  const { isNodeDown = false, ...standing } = standingWith(operation, stop, nodes ?? []);
+  const page = { namespace, selection };
   const remedies = standing.remedies.map((remedy) => ({
-    description: withSelection(withoutBareFlags(remedy.description, namespace !== ''), selection),
+    description: pageText(remedy.description, page),
     commands: commandsFor(metadata.name, remedy),
   }));
   const commandText: CommandText = (_, remedy) => (remedy && commandsFor(metadata.name, remedy)[0]) ?? '';
@@ -129,19 +135,18 @@ export function operationMessage(
     compromised: operation.spec.rotation?.compromised === true,
     ...standing,
     remedies,
-    message: withSelection(standing.message, selection),
-    advice: withSelection(
-      remedies.length === 0
-        ? withoutBareFlags(standing.advice, namespace !== '')
-        : adviceText({ ...standing, reason: status.reason }, commandText),
-      selection,
+    message: pageText(standing.message, page),
+    advice: pageText(
+      remedies.length === 0 ? standing.advice : adviceText({ ...standing, reason: status.reason }, commandText),
+      page,
     ),
     late:
+      isNodeDown ||
       (['Running', 'Abandoning'].includes(standing.state) && hasCause(status)) ||
       (standing.state === 'ActionRequired' && downAtHandOff(status) !== undefined),
     handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
     handoffComplete: isHandOffComplete(operation),
-    abortWarning: withSelection(abortWarning(operation, store?.directory) ?? '', selection),
+    abortWarning: pageText(abortWarning(operation, store?.directory) ?? '', page),
     stage: status.stage,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',
     createdAt: timestampOf(metadata.creationTimestamp),
@@ -165,21 +170,44 @@ export function operationMessage(
     })),
     abandonable: operationAbandonable(operation).abandonable && stop?.pastReturn !== metadata.name,
     ...(nodes && {
-      ...progressTable(operation, nodes.map(seenAtHandOff(operation))),
+      ...gridOf(operation, nodes, stop),
       ...workloadFields(operation),
       statusCommand: `ichor ${commandWords('cluster status', selection)}`,
       historyFull: status.history.length >= HISTORY_LENGTH,
-      history: status.history.map((entry) => ({ ...entry, time: timestampOf(entry.time) })),
+      history: status.history.map((entry) => ({
+        ...entry,
+        message: inBrowser(entry.message, namespace !== ''),
+        time: timestampOf(entry.time),
+      })),
     }),
   });
 }
 
-/** At the hand-off no process may be running, so only the last reading of the nodes shows one that is down. */
-function seenAtHandOff({ spec, status }: TalosOperation): (node: NodeOverview) => TableNode {
-  return (node) => {
-    const isNeeded = status.stage === 'AwaitingCredentials' && !spec.excludeNodes?.includes(node.name);
-    return isNeeded && node.unreachable ? { ...node, seen: 'unreachable' } : node;
-  };
+/** The standing of an operation, with the advice for a node that is down if the operation has none for it yet. */
+function standingWith(
+  operation: TalosOperation,
+  stop: Stop | undefined,
+  nodes: readonly NodeOverview[],
+): Standing & { readonly isNodeDown?: boolean } {
+  const standing = operationStanding(operation, stop);
+  // The engine watches the nodes at the hand-off, and a blocked operation has its remedies.
+  const isSilent =
+    ['Running', 'Abandoning', 'ActionRequired'].includes(standing.state) && standing.reason !== 'AwaitingCredentials';
+  const down = isSilent ? powerOnFor(operation, nodes, nodes[0]?.readAt ?? 0) : undefined;
+  if (down === undefined) return standing;
+  // Remedies are alternatives, so those of a wait for the user come back when the node does.
+  return { ...standing, remedies: [down], isNodeDown: true };
+}
+
+/** The nodes that a completed rotation found, because some may have joined or left since. Otherwise today's nodes. */
+async function nodesOf(
+  { store }: FleetCluster,
+  operation: TalosOperation,
+  present: readonly NodeOverview[],
+): Promise<readonly NodeOverview[]> {
+  const then = (await evidenceOf(store, operation))?.nodes;
+  const unread = { address: '', talosVersion: '', problem: '', unreachable: false };
+  return then?.map(({ name, role }) => ({ ...unread, name, role })) ?? present;
 }
 
 /** The response of every call that returns one operation. */
@@ -209,14 +237,15 @@ export type Surroundings = readonly [Stop | undefined, readonly NodeOverview[], 
 export async function detailedMessage(
   cluster: FleetCluster,
   operation: TalosOperation,
-  [stop, nodes, { deletedPolicy, ...related }]: Surroundings,
+  [stop, present, { deletedPolicy, ...related }]: Surroundings,
 ): Promise<Operation> {
+  const nodes = await nodesOf(cluster, operation, present);
   const steps = stepsBeforeSwitch(await readHandOff(cluster.store, operation));
   return {
     ...operationMessage(cluster, deletedPolicy ? withoutPolicy(operation, deletedPolicy) : operation, stop, nodes),
     ...related,
     replaces: await replacedOperation(cluster, operation),
-    stepsBeforeSwitch: steps.map((step) => stepMessage(step, cluster.selection)),
+    stepsBeforeSwitch: steps.map((step) => stepMessage(step, cluster)),
     result: await resultOf(cluster, operation),
   };
 }

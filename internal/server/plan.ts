@@ -17,7 +17,6 @@ import {
 } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { ClusterIdentity } from '../operations/cluster-view.ts';
 import { OperationError } from '../operations/error.ts';
-import type { FleetCluster } from '../operations/fleet/fleet.ts';
 import { isFreshBackup } from '../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../operations/plan/plan.ts';
 import type { RotationRequest } from '../operations/request.ts';
@@ -29,7 +28,7 @@ import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';
 import { sourceLines } from '../rotation/source/plan.ts';
 import { judged } from '../rotation/workloads/plan.ts';
-import { commandWords, forBrowser, withSelection } from './steps.ts';
+import { commandWords, type Page, pageText } from './steps.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
@@ -88,7 +87,7 @@ function restartsOf({
   if (compromised && known === 'System')
     throw new OperationError('usage', 'compromised cannot be combined with the restart_policy System');
   if (!fields.skipWorkloads.safeParse(skipWorkloads).success)
-    throw new OperationError('usage', 'skip_workloads takes at most 500 names of 1 to 400 characters');
+    throw new OperationError('usage', 'you can skip at most 500 workloads, with names of 1 to 400 characters');
   return { ...(known && { restartWorkloads: known }), ...(skipWorkloads.length > 0 && { skipWorkloads }) };
 }
 
@@ -123,9 +122,9 @@ export function staleCopyNotes(copy: StaleCopy): Note[] {
 
 /** A plan as the API shows it. */
 export function planResponse(
-  { value, blocked, workloads, spec, observation, estimate }: RotationPlan,
+  { value, blocked, workloads, spec, observation, estimate, isIdentityWeak }: RotationPlan,
   more: readonly Note[],
-  { namespace, selection }: Pick<FleetCluster, 'namespace' | 'selection'>,
+  page: Page,
   identity: ClusterIdentity | undefined,
 ): PlanOperationResponse {
   const { targets, nodes, reboots, keys, lastBackupAt, source } = value;
@@ -158,15 +157,15 @@ export function planResponse(
       warnings: all.map(noteText),
       notes: all,
       lastBackupAt: lastBackupAt === null ? undefined : timestampFromMs(Date.parse(lastBackupAt)),
-      backupCommand: isFreshBackup(lastBackupAt, observation.now) ? '' : commandWords('etcd backup now', selection),
+      backupCommand:
+        isIdentityWeak || isFreshBackup(lastBackupAt, observation.now)
+          ? ''
+          : commandWords('etcd backup now', page.selection),
       pointOfNoReturn: value.pointOfNoReturn,
       source: source && { name: source.name, fingerprint: source.fingerprint, details: sourceLines(source).slice(1) },
       approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],
-      blocker: withSelection(blocked?.message ?? '', selection),
-      advice: withSelection(
-        blocked?.possible ? adviceWithoutFlags(blocked.remedies) : forBrowser(blocked?.advice ?? '', namespace !== ''),
-        selection,
-      ),
+      blocker: pageText(blocked?.message ?? '', page),
+      advice: pageText(blocked?.possible ? adviceWithoutFlags(blocked.remedies) : (blocked?.advice ?? ''), page),
     },
   });
 }

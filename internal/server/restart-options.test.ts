@@ -16,7 +16,7 @@ it.each([
   [{ restartPolicy: 'some' }, 'unknown policy "some"'],
   [{ restartPolicy: 'Needed', restartWorkloads: true }, 'only one of them'],
   [{ restartPolicy: 'System', compromised: true }, 'cannot be combined'],
-  [{ skipWorkloads: [''] }, 'skip_workloads'],
+  [{ skipWorkloads: [''] }, 'at most 500 workloads'],
 ])('refuses the API request %j', (fields, message) => {
   expect(() => given(fields)).toThrow(message);
 });

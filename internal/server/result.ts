@@ -14,19 +14,28 @@ import { outcomesOf } from '../rotation/outcomes/rows.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { readEvidence } from '../store/evidence.ts';
 import { readStepsAfterwards } from '../store/owner-steps.ts';
-import { commandWords, stepMessage, withSelection } from './steps.ts';
+import { commandWords, pageText, stepMessage } from './steps.ts';
+
+/** What a completed rotation has recorded, if that is still stored. */
+export async function evidenceOf(
+  store: FleetCluster['store'],
+  { metadata, spec, status }: TalosOperation,
+): ReturnType<typeof readEvidence> {
+  if (status.phase !== 'Completed' || isRepair(spec)) return undefined;
+  const evidence = await readEvidence(store, metadata.name).catch(() => undefined);
+  return evidence?.uid === metadata.uid ? evidence : undefined;
+}
 
 /**
  * The result for each secret of a completed rotation, and the next steps. `undefined` if its verification results were
  * not stored. The UI then shows the operation's message.
  */
 export async function resultOf(
-  { store, selection }: FleetCluster,
+  { store, namespace, selection }: FleetCluster,
   operation: TalosOperation,
 ): Promise<Result | undefined> {
-  if (operation.status.phase !== 'Completed' || isRepair(operation.spec)) return undefined;
-  const evidence = await readEvidence(store, operation.metadata.name).catch(() => undefined);
-  if (evidence?.uid !== operation.metadata.uid) return undefined;
+  const evidence = await evidenceOf(store, operation);
+  if (evidence === undefined) return undefined;
   // The outcomes are current, and may contradict what was recorded at completion.
   const outdated = outcomesOf(operation) && staleWorkloadsGap(operation);
   const secrets = secretRows(evidence);
@@ -38,9 +47,9 @@ export async function resultOf(
       ...(await readStepsAfterwards(store, operation)),
     ]
       .filter(({ topic }) => topic !== 'leak')
-      .map((step) => stepMessage(step, selection)),
+      .map((step) => stepMessage(step, { namespace, selection })),
     leftToUser: evidence.leftToUser ?? [],
-    gaps: evidence.gaps.filter((gap) => gap !== outdated).map((gap) => withSelection(gap, selection)),
+    gaps: evidence.gaps.filter((gap) => gap !== outdated).map((gap) => pageText(gap, { namespace, selection })),
   });
 }
 

@@ -6,7 +6,7 @@ import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts
 import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { abortability } from '../operations/abortability.ts';
-import { auditUserAction } from '../operations/audit.ts';
+import { auditUserAction, DELETED } from '../operations/audit.ts';
 import { createClusterView } from '../operations/cluster-view.ts';
 import { requestDeletion } from '../operations/delete.ts';
 import { OperationError } from '../operations/error.ts';
@@ -213,7 +213,7 @@ function lifecycle(shared: Shared) {
       // Apply the limit on slow calls only to a cluster directory, because only there does a delete contact the nodes.
       using _slot = store.directory === undefined ? undefined : shared.slowCalls.take(call.caller.name);
       const outcome = await deleteUnlessTooLate(shared, store, operation);
-      await record(shared, call, operation, 'deleted the operation');
+      await record(shared, call, operation, DELETED);
       if (outcome === 'marked') await call.cluster.resume(request.name);
       return {};
     },

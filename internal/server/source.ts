@@ -22,7 +22,11 @@ export async function requestWithSource(
   if (request.command !== 'rotate') throw new OperationError('usage', 'source_secret requires targets');
   const secretRef = { name };
   if (!RotationSource.safeParse({ secretRef }).success)
-    throw new OperationError('usage', 'source_secret is not the name of a Secret');
+    throw new OperationError(
+      'usage',
+      `${JSON.stringify(name.slice(0, 64))} is not the name of a Secret`,
+      `Name a Secret in ${namespace}, without its namespace.`,
+    );
   await caller.authorize({ verb: 'get', group: '', resource: 'secrets', namespace });
   const source = { secretRef, bundle: await readSource(secretRef) };
   const resolved = await withSource({ store, clock }, request, source);

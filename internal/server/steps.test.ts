@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { adviceText } from '../../api/v1alpha1/index.ts';
-import { forBrowser, withoutBareFlags, withSelection } from './steps.ts';
+import { adviceFor, adviceText, CLAUSES } from '../../api/v1alpha1/index.ts';
+import { pageText, withSelection } from './steps.ts';
 
 const selected = (text: string): string => withSelection(text, () => ['--dir', '/my prod']);
 
@@ -16,33 +16,27 @@ it.each([
   expect(selected(expected)).toBe(expected);
 });
 
-it('gives a browser no flag without its command', () => {
-  const text =
-    'Power on w1. If it has moved, pass --node-address, or with the controller set spec.address. Or run ichor operation resume --drain never.';
-
-  expect(withoutBareFlags(text, false)).toBe('Power on w1. Or run ichor operation resume --drain never.');
-  expect(withoutBareFlags(text, true)).toContain('If it has moved, set spec.address.');
-});
-
 it.each([
-  [true, 'set spec.address of its TalosMachine'],
-  [false, 'restart ichor ui with --node-address'],
-])('tells a browser where a flag goes (controller: %s)', (hasController, cure) => {
-  const moved = 'If w1 has moved, pass --node-address, or with the controller set spec.address of its TalosMachine.';
+  ['ichor-system', 'set spec.address of its TalosMachine'],
+  ['', 'restart ichor ui with --node-address'],
+])('tells a browser where a flag goes (namespace: "%s")', (namespace, cure) => {
   const advice = adviceText({
-    reason: 'NodeUnreachable',
+    reason: 'MachineUnknown',
     remedies: [
-      { action: 'fix', description: moved },
+      { action: 'fix', description: `If w1 has moved, ${CLAUSES.newAddress.cli}.` },
       { action: 'rerun', description: 'Continue without w1.', args: ['--exclude-node', 'w1'] },
     ],
   });
 
-  expect(forBrowser(advice, hasController).split('\n')).toEqual([
+  expect(pageText(advice, { namespace, selection: () => [] }).split('\n')).toEqual([
     'Do one of these:',
     `1. If w1 has moved, ${cure}.`,
     '2. Continue without w1. For that, use the CLI with --exclude-node w1',
   ]);
-  expect(forBrowser(`${moved} For that, use --exclude-node w1.`, hasController)).toBe(
-    `If w1 has moved, ${cure}. For that, use the CLI with --exclude-node w1.`,
+});
+
+it('gives a browser the whole command for a way out that needs a flag', () => {
+  expect(pageText(adviceFor('AwaitingStorage'), { namespace: '', selection: () => ['--dir', '/prod'] })).toContain(
+    'To reboot anyway, run ichor operation resume --dir /prod --ignore-storage NAMES.',
   );
 });

@@ -1,7 +1,8 @@
 import { create } from '@bufbuild/protobuf';
+import { inBrowser } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { type NextStep, NextStepSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
-import type { Selection } from '../operations/fleet/fleet.ts';
+import type { FleetCluster, Selection } from '../operations/fleet/fleet.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { shownName } from '../rotation/workloads/names.ts';
 
@@ -21,30 +22,19 @@ export function withSelection(text: string, selection: Selection): string {
   );
 }
 
-/** Drops the sentences that say to pass a flag to the command that was just run, because a browser has run none. */
-export function withoutBareFlags(text: string, hasController: boolean): string {
-  const kept = text
-    .split(/(?<=\.) /)
-    .map((sentence) => sentence.replace(/^(.*)\bpass --[\w-]+, or with the controller /, hasController ? '$1' : '$&'))
-    .filter((sentence) => !/ --[a-z]/.test(sentence) || /\b(ichor|kubectl|talosctl) /.test(sentence));
-  return kept.join(' ') || text;
-}
+/** The cluster whose page shows a text. Only the controller's clusters have a namespace. */
+export type Page = Pick<FleetCluster, 'namespace' | 'selection'>;
 
-/** Rewords the advice of a refusal for a browser, which takes no flags and has run no command. */
-export function forBrowser(advice: string, hasController: boolean): string {
-  return advice
-    .replaceAll(
-      /\bpass (--[\w-]+), or with the controller (.*?)(?=\.\s|\.$)/g,
-      hasController ? '$2' : 'restart ichor ui with $1',
-    )
-    .replaceAll(/(?:Repeat the command with|For that, use) (?=--)/g, 'For that, use the CLI with ');
+/** Advice or a message as a cluster's pages show it. */
+export function pageText(text: string, { namespace, selection }: Page): string {
+  return withSelection(inBrowser(text, namespace !== ''), selection);
 }
 
 /** Converts an owner's step to its API message. */
-export function stepMessage({ text, command, workloads, topic }: OwnerStep, selection: Selection): NextStep {
+export function stepMessage({ text, command, workloads, topic }: OwnerStep, page: Page): NextStep {
   return create(NextStepSchema, {
-    text: withSelection(text, selection),
-    command: command ? commandWords(command, selection) : '',
+    text: pageText(text, page),
+    command: command ? commandWords(command, page.selection) : '',
     workloads: workloads?.items.map(({ owner }) => shownName(owner)) ?? [],
     workloadCount: workloads?.total ?? 0,
     topic: topic ?? '',

@@ -8,11 +8,10 @@ import type {
   WatchClustersResponseSchema,
   WatchOperationResponseSchema,
 } from '../../proto/generated/ichor/v1/service_pb.ts';
-import { type ClusterOverview, type FleetCluster, type NodeOverview, newestFirst } from '../operations/fleet/fleet.ts';
-import { isUnderWay } from '../operations/operations.ts';
-import { type Cell, progressTable } from '../operations/status/progress-table.ts';
+import { type ClusterOverview, type FleetCluster, newestFirst } from '../operations/fleet/fleet.ts';
 import { abortedOperations, orAborted } from './aborted.ts';
 import { clusterMessage, detailedCluster, detailedMessage, operationMessage, type Surroundings } from './messages.ts';
+import { presentNodes } from './node-states.ts';
 import { type Related, relatedTo } from './related.ts';
 
 const OPERATION_POLL_MS = 200;
@@ -69,28 +68,11 @@ export async function* watchCluster(
     if (listed?.names !== names) listed = { names, aborted: await abortedOperations(cluster, operations) };
     yield {
       cluster: detailedCluster(overview, cluster.selection),
-      nodes: withActivity(nodes, operations),
+      nodes: presentNodes(nodes, operations, stop),
       operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)),
       aborted: listed.aborted,
     };
   }
-}
-
-const ACTIVITIES: Readonly<Partial<Record<Cell, string>>> = {
-  draining: 'Draining',
-  rebooting: 'Rebooting',
-  late: 'Overdue',
-  unreachable: 'Unreachable',
-};
-
-/** Adds each node's state from the running operation, which is more recent than the last read of the cluster. */
-function withActivity(nodes: readonly NodeOverview[], operations: readonly TalosOperation[]): NodeOverview[] {
-  const grids = operations.filter(isUnderWay).map((operation) => progressTable(operation, nodes).nodes);
-  return nodes.map((node, row) => {
-    const [activity] = grids.flatMap((grid) => grid[row]?.cells ?? []).flatMap((cell) => ACTIVITIES[cell] ?? []);
-    // A node's own problem says more than that it is overdue.
-    return { ...node, problem: (activity === ACTIVITIES.late && node.problem) || (activity ?? node.problem) };
-  });
 }
 
 /**

@@ -4,12 +4,14 @@ import { type Operation, WorkloadRowSchema } from '../../proto/generated/ichor/v
 import { outcomesOf } from '../rotation/outcomes/rows.ts';
 import { staleWorkloadsOf } from '../rotation/workloads/listed.ts';
 import { isSkippedBy, shownName } from '../rotation/workloads/names.ts';
+import { skipCommand } from '../rotation/workloads/steps.ts';
 
 const NOT_AWAITED = 'it is skipped, so Ichor did not wait for it to come back; check that its pods are ready';
 
 /** The table of an operation's workloads. Until they have outcomes, it shows only what Ichor has done. */
 export function workloadFields(operation: TalosOperation): Pick<Operation, 'workloads' | 'workloadCount'> {
   const { items: left = [], total = 0 } = staleWorkloadsOf(operation) ?? {};
+  const { awaited = [] } = operation.status.caRotation.staleWorkloads ?? {};
   const rows = [
     ...(outcomesOf(operation)?.items ?? []).map(
       ({
@@ -42,6 +44,7 @@ export function workloadFields(operation: TalosOperation): Pick<Operation, 'work
       leftBecause: reason,
       command: command ?? '',
       note,
+      ...(awaited.includes(owner) && { awaited: true, skipCommand: skipCommand(owner) ?? '' }),
     })),
     ...(operation.status.caRotation.workloads ?? []).map(({ owner, action, leftBecause = '', readyBefore }) => ({
       name: shownName(owner),

@@ -53,11 +53,11 @@ export async function rotateWithController(
   { extraArgs = [], example = 'ca-rotation.yaml', everyMs }: ControllerRotationOptions = {},
 ): Promise<ControllerRotation> {
   const file = join(ROOT, 'docs/examples', example);
-  const { metadata } = parse(readFileSync(file, 'utf8'));
+  const { metadata, spec } = parse(readFileSync(file, 'utf8'));
   const path = `/apis/ichor.maesh.dev/v1alpha1/namespaces/${NAMESPACE}/talosoperations/${metadata.name}`;
   await installChart(cluster, {
-    // Run the controller on the control planes, so that it has to drain and reboot its own nodes. One is too few.
-    nodeSelector: cluster.controlPlanes.length > 1 ? { 'node-role.kubernetes.io/control-plane': '' } : {},
+    // Run the controller on the control planes, so that it has to drain and reboot its own nodes.
+    nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
     // Retry a reboot sooner than the default five minutes. The failpoint below kills the leader after it has recorded a
     // reboot in the status but before it has sent it, so the next replica must retry.
     extraArgs: ['--reboot-retry=45s', ...extraArgs],
@@ -96,6 +96,9 @@ export async function rotateWithController(
       say(`killed ${pod} while ${caRotation.etcdRebooting} reboots`);
     }
   });
+  // An ordinary rotation of the encryption key waits for this export. A leak response must not.
+  await using exported = await folderOf({});
+  if (!spec.rotation?.compromised) await ichor('bundle-export', '--to', join(exported.path, 'hand-off.yaml'));
   // Switch the clients to the new credentials before acknowledging the hand-off, because that starts Issuing.
   await ichor('credentials', '--credentials-dir', directory.path);
   traffic.use(credentialsIn(`${kubeconfig}.new`));
@@ -108,7 +111,6 @@ export async function rotateWithController(
   });
   const wallMs = performance.now() - started;
 
-  await using exported = await folderOf({});
   await ichor('bundle-export', '--to', join(exported.path, 'bundle.yaml'));
   await copyFile(join(exported.path, 'bundle.yaml'), cluster.secretsFile);
   return {

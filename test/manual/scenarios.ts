@@ -66,14 +66,14 @@ async function demo(): Promise<string> {
 
 async function firstRotation(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
-  await terminal.follow('ichor etcd backup now --dir prod');
+  await terminal.run('ichor etcd backup now --dir prod');
   const rotate = 'ichor cluster rotate --dir prod --all';
-  const plan = await terminal.follow(`${rotate} --dry-run`);
+  const plan = await terminal.follow(rotate, { extra: '--dry-run' });
   // Switch to a lab with one control plane, which prints the same hand-off and summary much sooner.
   await terminal.run('ichor lab down my-lab && rm -r prod');
   await importLab(terminal, 1);
-  const started = await terminal.follow(`${rotate} --yes`, { ...SETTLE, exit: 5 });
-  await terminal.follow('ichor cluster credentials --dir prod --acknowledge');
+  const started = await terminal.run(`${rotate} --yes`, { ...SETTLE, exit: 5 });
+  await terminal.run('ichor cluster credentials --dir prod --acknowledge');
   const finished = await terminal.follow('ichor cluster rotate --dir prod', SETTLE);
   await terminal.follow('ichor cluster credentials --dir prod --merge');
   await terminal.follow('ichor cluster bundle-export --dir prod');
@@ -120,7 +120,7 @@ async function block(terminal: Terminal): Promise<Outputs> {
   }
   await terminal.run('ichor lab mend --dir my-lab');
   await rotation;
-  return { explain: excerpt(explained, [/^state /]) };
+  return { explain: excerpt(explained, [/^state /, /^ +4\. /]) };
 }
 
 /**

@@ -3,7 +3,7 @@ import { Button, Link, RouterProvider } from 'react-aria-components';
 import type { GetSessionResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { api, isRefusal } from './api/client.ts';
 import { usePoll } from './api/hooks.ts';
-import { signOut, useToken } from './api/token.ts';
+import { lastRejection, signOut, useToken } from './api/token.ts';
 import { ClusterPage } from './clusters/cluster-page.tsx';
 import { ClustersPage } from './clusters/clusters-page.tsx';
 import { Empty, Page } from './components/layout.tsx';
@@ -20,7 +20,7 @@ export function App(): ReactNode {
     <RouterProvider navigate={navigate}>
       {token === null ? (
         <Shell>
-          <SignIn />
+          <SignIn error={lastRejection()} />
         </Shell>
       ) : (
         <SignedIn key={token} />

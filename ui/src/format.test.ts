@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { reasonTitle } from './format.ts';
 
 it.each([
@@ -8,4 +9,23 @@ it.each([
   ['ApplyingConfiguration', false, 'Applying configuration'],
 ])('titles %s as a fault only in a block (%s)', (reason, isBlocked, title) => {
   expect(reasonTitle(reason, isBlocked)).toBe(title);
+});
+
+it.each([
+  ['ReadOnlyDeploy', 'Adding the new keys'],
+  ['WritePromote', 'Switching to the new keys'],
+  ['Migrating', 'Rewriting stored objects'],
+])('titles the step %s of a key rotation by what it does', (reason, title) => {
+  expect(reasonTitle(reason)).toBe(title);
+});
+
+it('names the zone of every time', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('TZ', 'Asia/Kathmandu');
+  vi.resetModules();
+  const { dateTime, timeOfDay } = await import('./format.ts');
+  const time = timestampFromMs(Date.parse('2030-01-02T03:04:05Z'));
+
+  expect(dateTime(time)).toMatch(/8.49.*\+5.45/);
+  expect(timeOfDay(time)).toMatch(/08.49.05.*\+5.45/);
 });

@@ -2,9 +2,12 @@ import { type Timestamp, timestampMs } from '@bufbuild/protobuf/wkt';
 
 export const DAY_MS = 86_400_000;
 
-const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
-const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' });
-const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
+// Times are in the browser's zone, and name it, because the server's messages and the CLI give theirs in UTC.
+const DAY = { year: 'numeric', month: 'short', day: 'numeric' } as const;
+const CLOCK = { hour: 'numeric', minute: '2-digit', timeZoneName: 'short' } as const;
+const DATE_TIME = new Intl.DateTimeFormat(undefined, { ...DAY, ...CLOCK });
+const DATE = new Intl.DateTimeFormat(undefined, DAY);
+const TIME = new Intl.DateTimeFormat(undefined, { ...CLOCK, hour: '2-digit', second: '2-digit', hourCycle: 'h23' });
 
 export function dateTime(time: Timestamp | undefined): string {
   return time === undefined ? '' : DATE_TIME.format(timestampMs(time));
@@ -55,6 +58,35 @@ const REASON_TITLES: Readonly<Record<string, string>> = {
   ProvingRefusal: 'Testing the old credentials',
   RebootingEtcd: 'Rebooting control plane',
   StageProved: 'Stage verified',
+  Abandoning: 'Aborting',
+  CallFailed: 'Request failed',
+  ClusterTransitioning: 'Even number of control planes',
+  EtcdPkiNotLoaded: 'etcd certificates not loaded',
+  ForeignConfiguration: 'Config changed elsewhere',
+  MachineInMaintenance: 'Node in maintenance mode',
+  MachineListIncomplete: 'List of nodes incomplete',
+  MachineUntrusted: 'Node not trusted',
+  MeshDown: 'KubeSpan is down',
+  NotQuiescent: 'Waiting for the last request',
+  ProjectingRootCABundle: 'Waiting for pods to get both CAs',
+  PublishingRootCABundle: 'Publishing both CAs',
+  ReadmittingStorage: 'Moving storage back',
+  RecordWritten: 'New secrets stored',
+  RemovingRootCABundle: 'Restoring the published CA',
+  Reverting: 'Rolling back',
+  RollingControlPlanes: 'Rebooting control planes',
+  SettlingAggregator: 'Waiting for extension API servers',
+  SourceRefused: 'Your bundle was refused',
+  StateUnhealthy: 'STATE partition not writable',
+  VirtualIpLost: 'Virtual IP lost',
+  InvalidSpec: 'Invalid options',
+  KeyOverlapUnsupported: 'Talos is too old',
+  KmsPluginMissing: 'KMS plugin missing',
+  ReadOnlyDeploy: 'Adding the new keys',
+  WaitingApproval: 'Waiting for approval',
+  WritePromote: 'Switching to the new keys',
+  Migrating: 'Rewriting stored objects',
+  MigrationFailed: 'Rewrite failed',
 };
 
 /** Restarts and reboots cause these faults in every healthy rotation. They are titled as faults only in a block. */

@@ -1,20 +1,24 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { type ReactNode, useState } from 'react';
 import { Button, FieldError, Form, Input, Label, TextField } from 'react-aria-components';
-import { setToken } from './api/token.ts';
+import { setToken, stopBorrowing } from './api/token.ts';
 import { Failure } from './components/feedback.tsx';
 import { Page } from './components/layout.tsx';
 
-export function SignIn({ error }: { error?: ConnectError }): ReactNode {
+export function SignIn({ error }: { error: ConnectError | undefined }): ReactNode {
   const [text, setText] = useState('');
+  const [isMalformed, setMalformed] = useState(false);
   return (
     <div className="card sign-in stack">
       <Page title="Sign in">
         <Failure error={error} />
         <Form
           className="stack"
+          validationBehavior="aria"
           onSubmit={(event) => {
             event.preventDefault();
+            if (!/^[!-~]+$/.test(text.trim())) return setMalformed(true);
+            stopBorrowing();
             setToken(text.trim());
           }}
         >
@@ -22,14 +26,20 @@ export function SignIn({ error }: { error?: ConnectError }): ReactNode {
             className="field"
             type="password"
             value={text}
-            onChange={setText}
+            onChange={(value) => {
+              setText(value);
+              // If the message stayed until the field lost the focus, the button would move in the middle of a click.
+              setMalformed(false);
+            }}
             autoComplete="off"
             isRequired
-            validate={(value) => (/^[!-~]+$/.test(value.trim()) ? null : 'Paste the token alone, with no spaces.')}
+            isInvalid={isMalformed}
           >
             <Label>Token</Label>
             <Input />
-            <FieldError className="tinted danger" />
+            <FieldError className="tinted danger">
+              <span role="alert">Paste the token alone, with no spaces.</span>
+            </FieldError>
           </TextField>
           <Button type="submit" className="button primary">
             Sign in

@@ -88,7 +88,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.waits': 'What Ichor has waited for since its last progress, and when each cause blocks.',
   'status.caRotation.rootCaBundle': 'Whether both Kubernetes CAs are published in kube-root-ca.crt.',
   'status.caRotation.staleWorkloads':
-    'Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each.',
+    'Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each. Issuing waits for those in awaited.',
   'status.caRotation.stoppedWorkload': 'The workload that was taken down last. No other goes down until it is back.',
   'status.caRotation.workloads':
     'The workloads that the operation stopped or left running. Once it is complete, each gets an outcome, which is updated until it is Working.',

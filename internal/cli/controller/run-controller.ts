@@ -9,6 +9,7 @@ import type { Logger } from '../../telemetry/index.ts';
 import { createStreamLogger } from '../../telemetry/stream-logger.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
+import { overlaid } from '../environment.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { serveControllerUi, uiAddressOf } from '../ui/controller.ts';
 import { controllerFlags } from './flags.ts';
@@ -33,7 +34,8 @@ export async function runController({ options, environment }: Invocation): Promi
     ...{ management, clock, log, env },
     // Add a random suffix: a restarted container keeps its pod's name, but must not inherit the old process's Leases.
     identity: `${env.POD_NAME ?? hostname()}_${randomBytes(4).toString('hex')}`,
-    connections: await environment.connections(),
+    // The controller restarts itself like any workload, and its successor resumes.
+    connections: overlaid(await environment.connections(), { ownPod: undefined }),
     beforeFirstReboot: env.ICHOR_FAILPOINT === 'before-first-reboot' ? () => crash(log) : undefined,
   });
   using probes = await serveProbes(controller, listen).catch((error: Error) => {

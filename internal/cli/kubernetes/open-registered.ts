@@ -148,7 +148,11 @@ function registered(
   const { namespace, context } = management;
   const { name } = resource.metadata;
   const store = openKubernetesStore(
-    { client, followRotation: (key, state) => management.followRotation(key, state) },
+    {
+      client,
+      followRotation: (key, state) => management.followRotation(key, state),
+      isOwnBundle: (key) => management.isOwnBundle(key),
+    },
     { namespace, name },
   );
   const access = accessOf(options);

@@ -1,3 +1,4 @@
+import { adviceFor } from '../../../api/v1alpha1/index.ts';
 import { TalosClusterSpec } from '../../../api/v1alpha1/resources/index.ts';
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig, proxyOfContext, selectContext } from '../../../pkg/talos/index.ts';
@@ -50,10 +51,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
   const name = nameOf(invocation) ?? cluster.name;
   const heading = `Cluster ${cluster.name} (${cluster.endpoint})`;
   management.followRotation(name, { bundle: document.bundle, previous: undefined, record: undefined });
-  if (management.isOwnBundle(name) && loggingSecrets.length > 0)
-    output.say(
-      `warning: the private keys may be copied, unencrypted, into the audit log of ${loggingSecrets.join(', ')}, now and at each rotation. First make sure that the audit policy logs Secrets at the level Metadata`,
-    );
+  if (management.isOwnBundle(name)) checkAuditPolicy(invocation, loggingSecrets);
   const question = `Store its private keys in namespace ${namespace} of context ${context} (${client.server})?`;
   if (!(await confirm(invocation, heading, question))) return 'declined';
   const endpoints = list(options, 'endpoint') ?? contextIn(talosconfig).endpoints;
@@ -83,6 +81,23 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/** Refuses to store a cluster's keys in that cluster if its audit log would get them. Warns if Ichor cannot tell. */
+function checkAuditPolicy({ output }: Invocation, planes: NonNullable<Source['loggingSecrets']>): void {
+  const read = planes.filter(({ isRead }) => isRead);
+  const names = (read.length > 0 ? read : planes).map(({ name }) => name).join(', ');
+  const copied = `be copied, unencrypted, into the audit log of ${names}, now and at each rotation`;
+  if (read.length > 0)
+    throw new CliError(
+      'refused',
+      `the private keys would ${copied}`,
+      `${adviceFor('AuditLogsSecrets')}\nNothing was changed.`,
+    );
+  if (planes.length > 0)
+    output.say(
+      `warning: the private keys may ${copied}. First make sure that the audit policy logs Secrets at the level Metadata`,
+    );
 }
 
 /** Reads `--proxy-url`. Errors: `usage`, without the value, which may hold a password. */

@@ -4,7 +4,7 @@ import { commandLength, isCommand, unbrokenLine, wordsOf } from './commands.ts';
 export const MIN_PROSE_COLUMNS = 28;
 
 /** Matches the prefix that sets the hanging indent: spaces, a time of day or a padded label, and a list marker. */
-const LEAD = /^ *(?:\d\d:\d\d:\d\d +|(?:[^ ']+ )*?[^ ']+ {2,})?(?:[-#] |\d+\. )?/;
+const LEAD = /^ *(?:\d\d:\d\d:\d\dZ +|(?:[^ ']+ )*?[^ ']+ {2,})?(?:[-#] |\d+\. )?/;
 
 /** Wraps one line at spaces, with a hanging indent. */
 export function wrapLine(line: string, columns: number): string[] {

@@ -17,7 +17,7 @@ describe('wrapped prose', () => {
     ['1. ', '   '],
     ['what to do  ', '            '],
     ['what to do  2. ', '               '],
-    ['12:00:00   ', '           '],
+    ['12:00:00Z   ', '            '],
     ['  # ', '  # '],
   ])('indents continuation lines to match the prefix of the first line (prefix "%s", indent "%s")', (lead, indent) => {
     const [first, second] = lines(`${lead}${'word '.repeat(14)}end`, 60);

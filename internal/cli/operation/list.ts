@@ -1,5 +1,6 @@
 import { failingWorkloads, TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { someNames } from '../../rotation/names.ts';
+import { isProgress } from '../../rotation/remedies/table.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -30,7 +31,8 @@ export async function listOperations(invocation: Invocation): Promise<ExitName> 
 
 /** What an unfinished operation is doing, or which workloads fail after a completed one. */
 function reasonLines({ metadata, status }: TalosOperation): string[] {
-  if (status.phase !== 'Completed') return [`${metadata.name}: ${status.reason}: ${status.message}`];
+  if (status.phase !== 'Completed')
+    return [`${metadata.name}: ${isProgress(status.reason) ? '' : `${status.reason}: `}${status.message}`];
   const failing = failingWorkloads({ status }).map(({ owner }) => shownName(owner));
   return failing.length > 0 ? [`${metadata.name}: WorkloadFailing: ${someNames(failing)}`] : [];
 }

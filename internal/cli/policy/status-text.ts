@@ -1,4 +1,5 @@
 import type { PolicyClusterStatus, RotationPolicy } from '../../../api/v1alpha1/resources/index.ts';
+import { timedApprovalOf } from '../../policy/approval.ts';
 import { nextRunOf } from '../../policy/summary.ts';
 import { textTable } from '../text-table.ts';
 
@@ -28,11 +29,11 @@ function policyText(namespace: string, policy: Shown): string {
   return [
     ...notable.map(({ reason, message }) => `${metadata.name}: ${reason}: ${message}`),
     textTable([['CLUSTER', 'REVISION', 'STATE', 'NEXT RUN', 'DETAIL'], ...rows]),
-    ...status.clusters.flatMap(pairText),
+    ...status.clusters.flatMap((each) => pairText(each, timedApprovalOf(policy, each))),
   ].join('\n');
 }
 
-function pairText({ name, pair, current }: PolicyClusterStatus): string[] {
+function pairText({ name, pair, current }: PolicyClusterStatus, approvesAt: string | undefined): string[] {
   if (pair === undefined) return [];
   const parts = [
     `role ${pair.role}`,
@@ -40,7 +41,9 @@ function pairText({ name, pair, current }: PolicyClusterStatus): string[] {
     pair.checkValue && `key check value ${pair.checkValue}`,
     pair.replacesLeakedKey && 'the current key has leaked',
     pair.standbyRevision !== undefined && `the Standby is at revision ${pair.standbyRevision}`,
-    pair.standby && current?.approveAt && `timed approval at ${current.approveAt}`,
+    pair.standby &&
+      current?.approveAt &&
+      (approvesAt ? `timed approval at ${approvesAt}` : 'the timed approval is on hold'),
   ];
   return [`${name}: ${parts.filter(Boolean).join(', ')}`];
 }

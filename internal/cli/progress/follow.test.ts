@@ -37,11 +37,11 @@ describe('rotation progress printed as plain lines', () => {
 
     assert.equal(
       printed.stdout,
-      `12:00:00 stage Accepting, about 3 min 23 s left
-12:00:00   cp1: waiting for its kube-apiserver, 3 s so far
-12:00:00 stage Issuing, about 2 min 9 s left
-12:00:00   blocked, ProvingMachine: cp2 does not answer
-12:00:00     ${adviceFor('ProvingMachine')}
+      `12:00:00Z stage Accepting, about 3 min 23 s left
+12:00:00Z   cp1: waiting for its kube-apiserver, 3 s so far
+12:00:00Z stage Issuing, about 2 min 9 s left
+12:00:00Z   blocked, ProvingMachine: cp2 does not answer
+12:00:00Z     ${adviceFor('ProvingMachine')}
 `,
     );
   });
@@ -64,7 +64,7 @@ describe('rotation progress printed as plain lines', () => {
     progress.look(aLook('cp1: proving'));
     progress.look(aLook('cp2: proving'));
 
-    assert.match(printed.stdout, /^12:00:00 stage Accepting/);
+    assert.match(printed.stdout, /^12:00:00Z stage Accepting/);
     assert.ok(!printed.stdout.includes('\u001b'));
   });
 });

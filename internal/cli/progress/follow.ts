@@ -11,7 +11,7 @@ import { createEstimator, type Estimator, type KnownDurations } from './estimate
 import { createLiveArea, heightOf } from './live-area.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { renderPicture, SMALLEST_PICTURE } from './render.ts';
-import { createStepPrinter, noteStanding } from './steps.ts';
+import { createStepPrinter, noteStanding, timeOfDay } from './steps.ts';
 
 /** Displays the progress of a rotation. */
 export interface Progress {
@@ -165,7 +165,7 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator, commandT
       const { stage, remedies } = look.operation.status;
       printStep({ ...picture, stage, remedies, leftMs });
     },
-    detail: (text) => output.say(`${new Date(clock.now()).toISOString().slice(11, 19)}     ${text}`),
+    detail: (text) => output.say(`${timeOfDay(clock)}     ${text}`),
     say: (line) => output.say(line),
     end: () => undefined,
   };

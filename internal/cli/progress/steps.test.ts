@@ -15,7 +15,7 @@ function linesFor(steps: readonly Partial<ProgressStep>[], verbose = false): str
   return printed.stdout
     .split('\n')
     .slice(1, -1)
-    .map((line) => line.slice(8).trim());
+    .map((line) => line.slice(9).trim());
 }
 
 const REFUSED = { message: 'cp3: kube-apiserver is not ready: unreachable: ECONNREFUSED' };

@@ -24,6 +24,11 @@ export function noteStanding({ notices }: Output, step: ProgressStep): void {
   notices.standing = step.stage === 'Done' ? undefined : `in stage ${step.stage}: ${text.replaceAll(/\s+/g, ' ')}`;
 }
 
+/** The time that starts a line of progress, in UTC. */
+export function timeOfDay(clock: Clock): string {
+  return `${new Date(clock.now()).toISOString().slice(11, 19)}Z`;
+}
+
 /** A step whose counter advances is printed again, but at most this often. */
 const COUNTER_INTERVAL_MS = 30_000;
 
@@ -38,7 +43,7 @@ export function createStepPrinter(
   const printed = new Map<string, { readonly line: string; readonly at: number }>();
   let lastLine = '';
   let stage: ProgressStep['stage'] | undefined;
-  const timed = (line: string): string => `${new Date(clock.now()).toISOString().slice(11, 19)} ${line}`;
+  const timed = (line: string): string => `${timeOfDay(clock)} ${line}`;
   const print = (line: string): void => output.say(timed(line));
 
   function printInFull({ isBlocked, reason, message, remedies }: ProgressStep): void {

@@ -2,7 +2,7 @@ import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/i
 import { keptByAbort } from '../../operations/delete.ts';
 import { stepsAfterAbort } from '../../rotation/owner-steps/aborted-hand-off.ts';
 import { afterBundleChange } from '../../rotation/owner-steps/afterwards.ts';
-import { unexportedName } from '../../store/owner-steps.ts';
+import { readBundleFacts } from '../../store/owner-steps.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenedTarget } from '../open-target.ts';
 import { readerAdvice, warningsField } from '../readers.ts';
@@ -42,7 +42,7 @@ export async function afterAbort(
   if (replaced.length === 0) return { value: { ...assessment, ...warningsField(...credentials) }, lines: closing };
   const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster);
   const { warnings, steps } = await readerAdvice(invocation, cluster, operation?.spec);
-  const closingSteps = afterBundleChange({ unexported: await unexportedName(cluster.store) });
+  const closingSteps = afterBundleChange(await readBundleFacts(cluster.store));
   return {
     value: { ...assessment, replaced, staleCopies, ...warningsField(...credentials, ...warnings, ...steps) },
     lines: [

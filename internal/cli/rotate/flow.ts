@@ -6,8 +6,9 @@ import { ClusterNameError, checkLiveName } from '../../operations/cluster-name.t
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
-import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
+import { type Refreshed, refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
+import { guardAfterLeak } from '../../operations/leak-on-record.ts';
 import { changeSpec, openResponse, operationUnderWay, settleAnnotation } from '../../operations/operations.ts';
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
@@ -20,6 +21,7 @@ import { startOperation } from '../../operations/start.ts';
 import { waitNotice } from '../../operations/wait-notice.ts';
 import { newExclusionWarning } from '../../rotation/membership/exclusions.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
+import { isTrackedRefusal } from '../../store/directory/tracked-keys.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
@@ -267,7 +269,14 @@ async function start(
   const { bundle, record } = await store.readState();
   // Do not renew the talosconfig if an earlier operation left a rotation record. It may have been issued by that
   // record's new CA, which the bundle lacks.
-  const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
+  const guard = guardAfterLeak({ store, view, clock: environment.clock });
+  // The rotation does not depend on that file, so it starts even if git tracks it.
+  const skip = (error: unknown): Pick<Refreshed, 'said'> => {
+    if (!isTrackedRefusal(error)) throw error;
+    return { said: `the talosconfig was not renewed, because git tracks it` };
+  };
+  const renewed =
+    record === undefined ? await refreshTalosconfig({ files, bundle, now, guard }).catch(skip) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
   const created = await startOperation(store, plan, name, {
     ...annotations,

@@ -4,6 +4,7 @@ import type { RotationPlan } from '../../operations/plan/plan.ts';
 import { COPIES_ELSEWHERE } from '../../operations/stale/stale-copies.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, noteText, type Rank } from '../../rotation/notes.ts';
+import { OWN_SNAPSHOT } from '../../rotation/owner-steps/afterwards.ts';
 import type { Plan } from '../../rotation/plan.ts';
 import { sourceLines } from '../../rotation/source/plan.ts';
 import { judged } from '../../rotation/workloads/plan.ts';
@@ -60,7 +61,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
       value.compromised ? addressLines(value) : [],
     ),
     ...warnings,
-    backupLine(value.lastBackupAt, observation.now, command('etcd backup now')),
+    plan.isIdentityWeak ? OWN_SNAPSHOT : backupLine(value.lastBackupAt, observation.now, command('etcd backup now')),
   ].join('\n');
 }
 

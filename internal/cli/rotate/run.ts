@@ -23,6 +23,7 @@ import { announcing } from '../progress/activity.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
+import { isOwnersTurn } from './owners-turn.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext extends Suggesting {
@@ -60,7 +61,8 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
   let warnAt = clock.monotonic() + PICKUP_MS;
   let isOffered = false;
   const stopsForApproval = approvalWatcher(context, (line) => output.say(line));
-  async function onStatus({ metadata, spec, status }: TalosOperation): Promise<boolean> {
+  async function onStatus(operation: TalosOperation): Promise<boolean> {
+    const { metadata, status } = operation;
     printStep(stepOf(status));
     if (status.observedGeneration === 0 && clock.monotonic() >= warnAt) {
       // A controller writes no status until its start checks end, but it holds the cluster's Lease meanwhile.
@@ -69,7 +71,8 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
       warnAt = isTaken ? clock.monotonic() + PICKUP_MS : Number.POSITIVE_INFINITY;
       if (!isTaken) output.say(NO_CONTROLLER);
     }
-    if (stopsForApproval({ metadata, spec, status })) return true;
+    if (stopsForApproval(operation) || (await stopsForOwner(context, operation, (line) => output.say(line))))
+      return true;
     const isAcknowledged = metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation);
     const isWaiting =
       status.stage === 'AwaitingCredentials' && !isAcknowledged && metadata.deletionTimestamp === undefined;
@@ -107,6 +110,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     await context.metrics?.write(metricsOf(reconciled));
     progress.look(reconciled);
     if (stopsForApproval(reconciled.operation)) return true;
+    if (await stopsForOwner(context, reconciled.operation, (line) => progress.say(line))) return true;
     const { decision } = reconciled;
     const isWaiting = decision.kind === 'wait' && decision.reason === 'AwaitingCredentials';
     if (!isWaiting || isOffered) return false;
@@ -181,4 +185,16 @@ function approvalWatcher(
     say(`To start using the new keys, ${follow ? 'press Ctrl-C and ' : ''}run: ${command}`);
     return !follow;
   };
+}
+
+async function stopsForOwner(
+  context: RunContext,
+  operation: TalosOperation,
+  say: (line: string) => void,
+): Promise<boolean> {
+  const { follow, cluster } = context;
+  if (follow || !(await isOwnersTurn(cluster.store, operation))) return false;
+  if (cluster.kind === 'directory')
+    say(`Then resume with: ${commandFor(context, cluster, resumeCommand(operation).replace('ichor ', ''))}`);
+  return true;
 }

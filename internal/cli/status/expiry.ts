@@ -2,7 +2,9 @@ import { basename, resolve } from 'node:path';
 import { adminExpiries } from '../../../api/v1alpha1/resources/admin-credentials.ts';
 import { credentialStanding, type FileStanding } from '../../operations/handoff/standing.ts';
 import type { CheckedStatus } from '../../operations/status/check.ts';
+import { WARNING_DAYS } from '../../operations/status/materials.ts';
 import { statusMetrics } from '../../operations/status/metrics.ts';
+import { type CertificateStatus, certificateStatuses } from '../../operations/status/status.ts';
 import { mergesCredentials } from '../../store/owner-steps.ts';
 import { type Invocation, text } from '../command.ts';
 import { commandFor, type OpenedTarget } from '../open-target.ts';
@@ -23,8 +25,34 @@ export async function adminCredentials(cluster: OpenedTarget, now: number): Prom
   });
 }
 
-/** The command that issues the credentials which are missing or stale, if any are. */
+/** The commands that renew what is due: the admin credentials, and the CAs that expire soon. */
 export async function renewalLines(
+  invocation: Invocation,
+  cluster: OpenedTarget,
+  credentials: readonly FileStanding[],
+): Promise<string[]> {
+  const { bundle } = await cluster.store.readState();
+  const certificates = certificateStatuses(bundle, invocation.environment.clock.now());
+  return [
+    ...(await credentialLines(invocation, cluster, credentials)),
+    ...expiryLines(certificates, (words) => commandFor(invocation, cluster, words)),
+  ];
+}
+
+/** The advice for the CAs that expire soon. The status has its own next step once one has expired. */
+export function expiryLines(
+  certificates: readonly Pick<CertificateStatus, 'name' | 'daysLeft'>[],
+  command: (words: string) => string,
+): string[] {
+  const due = certificates.filter(({ daysLeft }) => daysLeft < WARNING_DAYS);
+  const days = Math.min(...due.map(({ daysLeft }) => daysLeft));
+  if (due.length === 0 || days < 0) return [];
+  const rotate = command(`cluster rotate --only ${due.map(({ name }) => name).join()}`);
+  return [`A CA expires in ${days} day${days === 1 ? '' : 's'}. To replace it in time, run: ${rotate}`];
+}
+
+/** The command that issues the credentials which are missing or stale, if any are. */
+async function credentialLines(
   invocation: Invocation,
   cluster: OpenedTarget,
   credentials: readonly FileStanding[],

@@ -6,14 +6,16 @@ import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import { departedEndpointWarnings } from '../../operations/stored-endpoints.ts';
+import { isProgress } from '../../rotation/remedies/table.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, locationOf, openTarget } from '../open-target.ts';
 import { announceActivity } from '../progress/activity.ts';
 import { warningsField } from '../readers.ts';
+import { copiesAdvice } from '../talosconfig-copies.ts';
 import { outcomeLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
-import { custodyOf } from './custody.ts';
+import { custodyOf, trackedKeyLines } from './custody.ts';
 import { adminCredentials, renewalLines, writeStatusMetrics } from './expiry.ts';
 import { assessmentLines, failureLines, nextLines, shownFindings } from './findings.ts';
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
@@ -37,7 +39,12 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const reported = cluster.kind === 'controller' ? believedStatus(cluster.resource, clock.now()) : undefined;
   const isOutdated = live.findings.some(({ kind }) => kind === 'StoreOutdated');
   const custody = await custodyOf(invocation, cluster, isOutdated);
-  const warnings = await departedEndpointWarnings(store, view);
+  const tracked = await trackedKeyLines(invocation, cluster, view, isOutdated);
+  const warnings = [
+    ...(await departedEndpointWarnings(store, view)),
+    ...tracked.warnings,
+    ...(expiresBefore === undefined ? tracked.failures : []),
+  ];
   const status = {
     ...live,
     ...(reported && withStaleness(live, reported)),
@@ -54,7 +61,8 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     credentials: await adminCredentials(cluster, clock.now()),
   };
   await writeStatusMetrics(invocation, cluster, status);
-  const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
+  const failed =
+    expiresBefore === undefined ? undefined : [...failedChecks(status, expiresBefore), ...tracked.failures];
   const shown = shownFindings(invocation, status.findings).filter(({ kind }) => kind !== 'WorkloadFailing');
   const checks = expiresBefore === undefined ? [] : failedChecks({ ...status, findings: shown }, expiresBefore);
   const expiresSoon = checks.length > shown.length;
@@ -68,12 +76,13 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     ...(mayRenew ? await renewalLines(invocation, cluster, status.credentials) : []),
     ...custody.lines,
     ...warnings.map((line) => `Warning: ${line}`),
-    ...checks.map((line) => `Check failed: ${line}`),
+    ...[...checks, ...(failed ? tracked.failures : [])].map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings }),
     ...failureLines(invocation, status).map((line) => `${failed ? 'Check failed' : 'Warning'}: ${line}`),
     ...(status.workloads?.items.flatMap(({ dismissal }) => dismissal ?? []).slice(0, 1) ?? []),
     ...nextLines(invocation, cluster, status).map((line) => `Next: ${line}`),
-    healthLine(status, expiresSoon),
+    ...(live.cluster === null ? await copiesAdvice(environment) : []),
+    healthLine(status, expiresSoon, tracked.failures.length > 0),
   ];
   await output.result({ ...status, cordoned: undefined, otherCas: undefined, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';
@@ -141,8 +150,8 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
   ].join('\n');
 }
 
-/** The stage, with the reason unless that only repeats it. */
+/** The stage, with the reason unless that only repeats it or the message. */
 function operationState({ paused, phase, stage, reason }: NonNullable<Status['operation']>): string {
   const state = paused ? 'Paused' : phase;
-  return `${state === 'InProgress' || state === stage ? '' : `${state} `}in stage ${stage}${reason === stage ? '' : `, ${reason}`}`;
+  return `${state === 'InProgress' || state === stage ? '' : `${state} `}in stage ${stage}${reason === stage || isProgress(reason) ? '' : `, ${reason}`}`;
 }

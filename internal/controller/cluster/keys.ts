@@ -1,9 +1,5 @@
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
-import {
-  EXPORT_RECEIPTS_ANNOTATION,
-  type TalosCluster,
-  type TalosClusterStatus,
-} from '../../../api/v1alpha1/resources/index.ts';
+import type { TalosCluster, TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import {
   type BundleDocument,
   differingTargets,
@@ -21,10 +17,12 @@ import { BUNDLE_FILE, isKeyDocument } from '../../store/key-files.ts';
 import {
   bundleDigest,
   bundleIn,
+  exportSecretName,
   type KubernetesStore,
   keysIn,
   objectsOf,
   readInitialBundle,
+  receiptsOfExport,
   SECRET,
   type SecretObject,
   type StoredKeys,
@@ -93,9 +91,10 @@ export async function loadKeys(
 async function notBackedUp(client: KubeClient, { metadata }: TalosCluster, keys: StoredKeys): Promise<string[]> {
   const lasting = keys.unexported.filter((name) => name === BUNDLE_FILE || isKeyDocument(name));
   if (lasting.length === 0) return [];
-  const exported = await objectsOf<SecretObject>(client, SECRET, metadata.namespace).get(`${metadata.name}-export`);
-  const receipts = exported?.metadata.annotations?.[EXPORT_RECEIPTS_ANNOTATION]?.split(',') ?? [];
-  return unexportedIn(keys.files, receipts).filter((name) => lasting.includes(name));
+  const exported = await objectsOf<SecretObject>(client, SECRET, metadata.namespace).get(
+    exportSecretName(metadata.name),
+  );
+  return unexportedIn(keys.files, receiptsOfExport(exported)).filter((name) => lasting.includes(name));
 }
 
 /** The BundleSecretStale condition: whether a Secret that a GitOps tool may sync differs from the bundle in use. */

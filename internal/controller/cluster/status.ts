@@ -3,6 +3,7 @@ import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.t
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import type { Exposure } from '../../engine/leaks/exposure.ts';
+import { WARNING_DAYS } from '../../operations/status/materials.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { unverifiedText } from '../../rotation/outcomes/unverified.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
@@ -21,8 +22,6 @@ export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplet
   /** The warning about endpoints whose nodes have left. */
   readonly endpointWarning?: string | undefined;
 }
-
-const WARNING_DAYS = 90;
 
 export function certificatesOf(bundle: SecretsBundle): Certificates {
   return CA_TARGETS.map((name) => {

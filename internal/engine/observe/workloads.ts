@@ -67,7 +67,10 @@ export async function readStaleWorkloads(
   requests: RestartRequests = new Map(),
   survey: Survey = new Survey(),
 ): Promise<StaleWorkload[]> {
+  const freshUntil = memory.scan?.freshUntil;
   const scan = await currentScan(client, query, memory);
+  // An annotation on a workload ends this wait, so the workloads are read as often as the pods.
+  if (scan.freshUntil !== freshUntil && query.operation.status.reason === 'AwaitingWorkloadRestarts') survey.expire();
   memory.scan = scan;
   const factsOf = await survey.read(
     client,
@@ -87,7 +90,7 @@ export async function readStaleWorkloads(
   const stopped = lastStopped(query.operation, requests);
   return readRollouts(
     client,
-    { policy, now, aheadMs, changedAt, requests, excluded, skipped, stopped, skewMs, operation },
+    { policy, now, aheadMs, changedAt, requests, excluded, skipped, stopped, skewMs, operation, ownPod: survey.ownPod },
     scan.entries,
   );
 }

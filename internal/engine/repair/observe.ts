@@ -38,7 +38,7 @@ export async function observeNodes(given: ObserveInput): Promise<Observed> {
   const observed = await observe(input, scope);
   if (observed.machines.length > 0) return observed;
   // No API server answers. The endpoints stand in for the list of Nodes.
-  const endpoints = await ports.store.endpoints();
+  const endpoints = input.endpoints ?? (await ports.store.endpoints());
   memory.machines = endpoints.map((address) => ({ name: address, address, role: 'controlplane', node: undefined }));
   return observe(input, scope);
 }

@@ -10,6 +10,7 @@ import {
   type ApiUser,
   apiVersionOf,
   notServed,
+  type ResourceType,
   type Route,
 } from '../../simulator/kube/index.ts';
 import { LEASES } from '../../simulator/kube/leases.ts';
@@ -31,6 +32,17 @@ export const ADMIN: ApiUser = { name: 'admin', groups: ['system:masters', 'syste
 
 /** How many Events are kept. */
 const KEPT_EVENTS = 2_000;
+
+const CONTROLLER_REVISIONS: ResourceType = {
+  group: 'apps',
+  version: 'v1',
+  plural: 'controllerrevisions',
+  singular: 'controllerrevision',
+  kind: 'ControllerRevision',
+  namespaced: true,
+  shortNames: [],
+  columns: [NAME_COLUMN, AGE_COLUMN],
+};
 
 export type StoredObject = KubeObject & { readonly data?: Readonly<Record<string, string>> };
 
@@ -55,6 +67,7 @@ export function createManagementApi(clock: Host['clock'], namespace: string): Ma
     { ...createCollection(SECRETS), prepare: admitSecret },
     createCollection(CONFIG_MAPS),
     createCollection(LEASES),
+    createCollection(CONTROLLER_REVISIONS),
     ...eventCollections(() => history.refresh(named(EVENTS.plural))),
     ...DEFINITIONS.map(customResource),
   ].map(withCommonRules);

@@ -1,4 +1,4 @@
-import { adviceFor, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, CLAUSES, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { outlivedCa } from '../../engine/expired-cas.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
@@ -27,6 +27,7 @@ import type { AdvisedStep, Refusal, Repair, ReplaceExpired } from './move.ts';
 import { unknownNode, wrongExclusionIn } from './options.ts';
 import { byHand, orByHand, repairWithout, stepsOf, toEnd, toRepair, toRotate } from './steps.ts';
 import { expiredCa, missingRecordRefusal, storeNotCurrent, strandedRecordRefusal } from './store.ts';
+import { trackedBundleRefusal } from './tracked-keys.ts';
 
 /** Why a repair must not start or resume. */
 export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal | undefined> {
@@ -63,7 +64,7 @@ export async function replacementRefusal(move: ReplaceExpired, facts: Facts): Pr
   const blocker = controlPlanes(context).map(whyUnknown).find(Boolean) ?? nothingStaged(context);
   if (blocker !== undefined) return { ...blocker, first: [byHand(adviceFor(blocker.reason))] };
   const problem = whyUnrepairable(context);
-  return problem === undefined ? objection(draft) : unrepairable(problem);
+  return problem === undefined ? (objection(draft) ?? trackedBundleRefusal(facts)) : unrepairable(problem);
 }
 
 /**
@@ -255,7 +256,6 @@ function needsRetiredCa({ request }: Repair, { observation, onRetiredCa }: Repai
     reason: 'MachineUntrusted',
     message: `only a retired Talos CA authenticates ${names.join(', ')}`,
     first: [{ ...toRepair(description, { ...request, trustRetiredCa: true }), option }],
-    advice:
-      "Anyone with that CA's key could pose as such a node and receive the current keys. If the key leaked, reset the node. Otherwise use --trust-retired-ca. Nothing was changed.",
+    advice: `Anyone with that CA's key could pose as such a node and receive the current keys. If the key leaked, reset the node. Otherwise ${CLAUSES.retiredCa.cli}. Nothing was changed.`,
   };
 }

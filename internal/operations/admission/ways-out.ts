@@ -1,6 +1,7 @@
 import {
   adviceFor,
   adviceText,
+  CLAUSES,
   type NextStep,
   type Remedies,
   type Remedy,
@@ -78,7 +79,8 @@ function personsStep({ kind }: Move, { message, first }: Refusal, step: AdvisedS
     return { ...step.advice, description: `${cause} ${description}`.trim() };
   }
   const choices = first.slice(first.indexOf(step) + 1).flatMap(({ advice, option }) => {
-    if (option?.args !== undefined) return `${option.description} For that, use ${option.args.slice(-2).join(' ')}.`;
+    if (option?.args !== undefined)
+      return `${option.description} ${CLAUSES.option.cli} ${option.args.slice(-2).join(' ')}.`;
     return advice.action === 'remove' ? advice.description : [];
   });
   return {

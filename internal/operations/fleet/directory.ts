@@ -36,7 +36,7 @@ const UNREAD = { drift: [], findings: [], next: undefined };
 
 const OVERVIEW_MAX_AGE_MS = 10_000;
 const BELIEVED_MS = 120_000;
-const NODE_LIST_MAX_AGE_MS = 60_000;
+const NODE_LIST_MAX_AGE_MS = 15_000;
 
 /** A fleet of one cluster, named after its directory. Disposing of it stops a running operation between two steps. */
 export function createDirectoryFleet(
@@ -164,6 +164,7 @@ async function takeSurvey(
       talosVersion: version ?? '',
       problem: problem ?? unhealthy ?? (node === 'Ready' ? '' : node),
       unreachable: problem?.startsWith('unreachable: ') === true,
+      readAt: Date.parse(checkedAt),
     }));
     // Count unready nodes only outside an operation, which restarts nodes and itself reports those that stay down.
     const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;

@@ -133,6 +133,8 @@ export interface NodeOverview {
   readonly talosVersion: string;
   readonly problem: string;
   readonly unreachable: boolean;
+  /** When the node was read, in milliseconds since the epoch. */
+  readonly readAt?: number | undefined;
 }
 
 export function activeOperationOf(

@@ -50,3 +50,28 @@ it.each([
     mayForce ? ['ichor policy approve pair -n ichor --revision 4 --force'] : undefined,
   );
 });
+
+it('needs attention while an older policy has one of its clusters', () => {
+  const entry = { state: 'Waiting', reason: 'PolicyConflict', message: 'the older policy keys also selects it' };
+
+  expect(overview(aPolicy({}, entry))).toMatchObject({
+    problemReason: 'PolicyConflict',
+    problem: 'prod: the older policy keys also selects it',
+    advice: expect.stringContaining('Remove the cluster from one of them'),
+  });
+});
+
+it.each([
+  ['Prepared', {}, NEXT],
+  ['Unknown', {}, NEXT],
+  ['Unknown', { replacesLeakedKey: true }, undefined],
+  ['NotPrepared', {}, undefined],
+])('gives the time of an approval only if the timer will approve (Standby %s, %j)', (standby, more, expected) => {
+  const pair = { role: 'Active', phase: 'WaitingApproval', revision: 4, checkValue: 'abc', standby, ...more };
+
+  const { pendingApproval } = overview(aPolicy({}, { state: 'Waiting', pair, current: { approveAt: NEXT } }))
+    .clusters[0];
+
+  expect(pendingApproval.approvesAt).toBe(expected);
+  expect(pendingApproval.refusal.includes('The timed approval waits')).toBe(expected === undefined);
+});

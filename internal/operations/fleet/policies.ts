@@ -6,6 +6,7 @@ import {
   type RotationPolicy,
   type RotationPolicySpec,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { timedApprovalOf } from '../../policy/approval.ts';
 import { lastRunOf, nextRunOf } from '../../policy/summary.ts';
 import { approvalRefusal, forceWarning, pendingApproval } from '../policy/approve.ts';
 import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.ts';
@@ -20,7 +21,7 @@ export function policyOverview(policy: RotationPolicy, hasCluster: (name: string
     reason: 'ClusterNotFound',
     message: `spec.clusters names a TalosCluster that does not exist: ${missing.join(', ')}`,
   };
-  const problem = problemOf(policy) ?? (lacking || undefined);
+  const problem = problemOf(policy) ?? (lacking || conflictOf(policy));
   const isLacking = lacking && (problem === lacking || problem?.reason === 'NoClusters');
   return {
     namespace: metadata.namespace,
@@ -66,12 +67,18 @@ function problemOf({ status }: RotationPolicy): { reason: string; message: strin
   return status?.conditions.find((each) => each.type === 'Ready' && each.status === 'False');
 }
 
+/** A policy stays Ready while an older one has a cluster, although it never rotates that cluster. */
+function conflictOf({ status }: RotationPolicy): { reason: string; message: string } | undefined {
+  const entry = status?.clusters.find(({ reason }) => reason === 'PolicyConflict');
+  return entry && { reason: entry.reason, message: `${entry.name}: ${entry.message}` };
+}
+
 function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): PendingApproval | undefined {
   const { pair, message, current } = entry;
   if (pair === undefined || entry !== pendingApproval(policy)) return undefined;
   const { namespace, name } = policy.metadata;
   const { revision, checkValue } = pair;
-  const pending = { name, revision, message, approvesAt: policy.spec.suspend ? undefined : current?.approveAt };
+  const pending = { name, revision, message, approvesAt: timedApprovalOf(policy, entry) };
   const firm = approvalRefusal(policy, { force: true });
   if (firm !== undefined) return { ...pending, refusal: `${firm.message}. ${firm.advice}` };
   const refusal = approvalRefusal(policy, {});
@@ -80,7 +87,8 @@ function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): Pending
     description: `If you cannot wait, confirm on the Standby that it is Prepared with key check value ${checkValue}, and approve from the CLI. ${forceWarning(pair)}`,
     commands: [`ichor policy approve ${name} -n ${namespace} --revision ${revision} --force`],
   };
-  return { ...pending, refusal: `${refusal.message}. Wait for its report.`, force };
+  const timer = current?.approveAt && !pending.approvesAt ? ' The timed approval waits for it too.' : '';
+  return { ...pending, refusal: `${refusal.message}. Wait for its report.${timer}`, force };
 }
 
 export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pairRole' | 'pendingApprovals' | 'policyProblems'>;

@@ -8,6 +8,7 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { sealingKey } from '../../../pkg/bundle/index.ts';
 import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { StorageFindings } from '../../engine/keys/inspect.ts';
 import { sourceOf } from '../../engine/source/bundle.ts';
@@ -26,6 +27,7 @@ import { sourceNotes } from '../../rotation/source/plan.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import { plannedRestarts, totalOf } from '../../rotation/workloads/estimate.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
+import { plannedHold } from '../../rotation/workloads/switch-hold.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import { admit } from '../admission/admit.ts';
 import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
@@ -67,6 +69,8 @@ export interface RotationPlan {
     /** When Ichor last backed up etcd. */
     readonly lastBackupAt: string | null;
   };
+  /** Whether Ichor takes no etcd backup, because the cluster secret could be guessed. */
+  readonly isIdentityWeak: boolean;
   /** Why the rotation cannot start now. `possible` holds the targets that could be rotated without the others. */
   readonly blocked:
     | {
@@ -189,6 +193,7 @@ async function planFrom(
       refused,
       lastBackupAt,
     },
+    isIdentityWeak: sealingKey((await facts.store.readState()).bundle) === undefined,
     blocked: refusal && (await blockedBy(move, refusal, facts)),
     observation,
     source,
@@ -238,10 +243,11 @@ async function findingsFor(
     dependents.pods?.map((each) => ({ ...each, pods: each.pods.length })),
   ].filter((each) => each !== undefined);
   const stale = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
-  const { workloads, notes: restarts } =
+  const { workloads: surveyed, notes: restarts } =
     listed.length > 0
       ? await planWorkloads(view, observation, plan.targets, stale, dependents.groups)
       : { workloads: [], notes: [] };
+  const { workloads, notes: holds } = plannedHold(operation, plan.ca?.publishesRootCaBundle === true, surveyed);
   const rounds = plannedRestarts(operation.spec, settings, plan, workloads);
   const tokenWait = keys && plannedTokenWait(keys, workloads);
   const reread = plannedReread(operation, settings, plan.ca, workloads, rounds.times.Accepting);
@@ -271,6 +277,7 @@ async function findingsFor(
     ...notes('risk', ...newerTalosWarnings(observation), ...storageWarnings),
     ...(drains?.notes ?? []).map((note) => (plan.reboots.atLeast > 0 ? note : ifRebooted(note))),
     ...restarts,
+    ...holds,
     ...(tokenWait?.notes ?? []),
     ...rounds.notes,
     ...reread.notes,

@@ -5,6 +5,7 @@ import { pairPolicy } from '../../rotation/keys/pair.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
 import { keyLeftToPair } from '../../rotation/owner-steps/afterwards.ts';
+import { noCopyWarning } from '../../store/directory/talosconfig-copies.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import { trackedKeysNotes } from '../admission/tracked-keys.ts';
@@ -17,6 +18,7 @@ export async function policyNotes(store: ClusterStore, operation: TalosOperation
   const names = policies.map(({ name }) => name).join(', ');
   return [
     ...(await trackedKeysNotes({ store, credentialDirectory: store.directory }, operation)),
+    ...notes('risk', targetsOfOperation(operation).includes('talos') && (await noCopyWarning(store))),
     ...notes('risk', changesKey && pairPolicy(policies) === undefined && (await derivedKeyWarning(store))),
     ...notes(
       'check',

@@ -1,4 +1,11 @@
-import { adviceFor, intentOf, type NextStep, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  adviceFor,
+  intentOf,
+  isRepair,
+  type NextStep,
+  TARGETS,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { isProxyFault } from '../../../pkg/net/index.ts';
 import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
@@ -18,9 +25,13 @@ import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
 import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
 import { apiServerAdvice, etcdAdvice, STALE_SERVICES } from './component-advice.ts';
+import { powerOn, powerOnFor, withLoss } from './down-nodes.ts';
 import { outdatedStep } from './outdated-store.ts';
 
 const NO_ANSWER = `No node answers. ${CHECK_ROUTE} Then check the cluster's Talos endpoints, that the control planes are running, and that their TCP port 50000 is open.`;
+
+const PLANE_GONE =
+  'If a node is gone for good, delete its Node. For a control plane, first remove its member with talosctl etcd remove-member.';
 
 /**
  * The next step for a cluster's findings: the most urgent action that Ichor would allow now, or an allowed step that
@@ -52,10 +63,7 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   if (underWay !== undefined) {
     const isDown = drift.length > 0 || nodes.incomplete !== undefined;
     const lacksCa = isDown && (await outlivedCa(facts.store, underWay));
-    return [
-      ...(lacksCa ? [toRepair('Bring the new CA to the nodes.')] : []),
-      handOffStep(facts, underWay, nodes) ?? operationStep(facts, underWay),
-    ];
+    return [...(lacksCa ? [toRepair('Bring the new CA to the nodes.')] : []), underWayStep(facts, underWay, nodes)];
   }
   if (stranded.length > 0) return [await toResumeRecords(facts, stranded)];
 
@@ -103,6 +111,21 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   ].filter((step) => typeof step === 'object');
 }
 
+/** The step for the operation in progress. A node that is down comes first, whatever the operation waits for. */
+function underWayStep(facts: Facts, operation: TalosOperation, nodes: Compared): AdvisedStep {
+  const { reach = [] } = nodes;
+  const { stage, remedies = [] } = operation.status;
+  const step = handOffStep(facts, operation, nodes) ?? operationStep(facts, operation);
+  if (step.advice.action === 'power-on')
+    return stage === 'Pending' || isRepair(operation.spec) ? step : { advice: withLoss(step.advice, reach) };
+  // If the engine has seen the node and put another remedy first, it knows the cause.
+  const down = remedies.some(({ action }) => action === 'power-on')
+    ? undefined
+    : powerOnFor(operation, reach, facts.clock.now());
+  if (down === undefined) return step;
+  return { advice: nodes.isUnreachable ? fix(NO_ANSWER) : down };
+}
+
 /**
  * The step at the hand-off, if the nodes have gone down or come back since the status was stored. No process may be
  * running to update it.
@@ -120,8 +143,7 @@ function handOffStep(facts: Facts, operation: TalosOperation, nodes: Compared): 
     const description = etcdAdvice(nodes) ?? apiServerAdvice(nodes);
     return description === undefined ? undefined : { advice: fix(description) };
   }
-  const description = `Power on ${someNames(down)}, which the rotation needs to continue. For the other ways out, run ichor operation explain.`;
-  return { advice: { action: 'power-on', node, description } };
+  return { advice: powerOn(down) };
 }
 
 /** The next step for an unfinished operation. If it is blocked, the engine's own remedies are used. */
@@ -152,13 +174,12 @@ async function nodeWork(facts: Facts, nodes: Compared): Promise<NextStep> {
   if (leftOut !== undefined) return { ...fix(`${leftOut.message}.`), intent: { kind: 'rejoin' } };
   const server = apiServerAdvice(nodes);
   if (server !== undefined) return fix(server);
-  if (notReady.length > 0)
-    return fix(
-      `Make ${someNames(notReady.map(({ name }) => name))} Ready. If a node is gone for good, delete its Node.`,
-    );
+  const ifGone = (names: readonly string[]): string =>
+    names.some((name) => controlPlanes.includes(name)) ? PLANE_GONE : 'If a node is gone for good, delete its Node.';
+  const unready = notReady.map(({ name }) => name);
+  if (unready.length > 0) return fix(`Make ${someNames(unready)} Ready. ${ifGone(unready)}`);
   if (incomplete !== undefined) return fix(`Fix the list of nodes: ${incomplete}. ${STALE_SERVICES}`);
-  if (unread.length > 0)
-    return fix(`Make ${someNames(unread)} reachable. If a node is gone for good, delete its Node.`);
+  if (unread.length > 0) return fix(`Make ${someNames(unread)} reachable. ${ifGone(unread)}`);
   if (nodes.drift.some(({ target }) => target === 'etcd-encryption'))
     return fix('Objects may need that key. Remove it with ichor cluster rotate --only etcd-encryption.');
   return fix('Ichor has no command for this. Give the nodes that are named configs generated from the current bundle.');

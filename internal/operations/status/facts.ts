@@ -4,6 +4,7 @@ import type { WrongLabel } from '../../rotation/membership/role-labels.ts';
 import type { Drift } from '../../rotation/repair/model.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
+import type { NodeReach } from '../recovery/down-nodes.ts';
 import type { LeftOut } from './left-out.ts';
 
 /** The facts about a cluster that come from its store. */
@@ -56,6 +57,7 @@ export interface Compared extends Components {
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
   readonly unread: readonly string[];
+  readonly reach?: readonly NodeReach[];
   /** The unread nodes that answer, but with a Talos CA that this store cannot use. */
   readonly untrusted: readonly string[];
   readonly controlPlanes: readonly string[];

@@ -43,3 +43,6 @@ export function materialsIn(status: TalosClusterStatus | undefined): Material[] 
     return { target, fingerprint, createdAt: rotated?.at ?? ca?.notBefore, ...(ca && { expiresAt: ca.notAfter }) };
   });
 }
+
+/** How long before a CA expires Ichor advises its rotation. */
+export const WARNING_DAYS = 90;

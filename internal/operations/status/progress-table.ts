@@ -58,7 +58,7 @@ export interface TableNode {
   readonly name: string;
   readonly role: string;
   /** What a caller that has just read the node knows beyond the status. */
-  readonly seen?: 'behind' | 'verified' | 'unreachable' | undefined;
+  readonly seen?: 'behind' | 'verified' | 'healthy' | 'unreachable' | undefined;
 }
 
 export interface ProgressTable {
@@ -176,12 +176,20 @@ function troubleOf(operation: TalosOperation, nodes: readonly TableNode[]): (nod
   if (stage === 'AwaitingCredentials' && (reason === 'AwaitingCredentials' || state === 'Paused')) {
     const down = downAtHandOff(operation.status);
     const cell = remedies.some(({ action }) => action === 'power-on') ? 'unreachable' : 'blocked';
-    return ({ name, seen }) => (seen === 'unreachable' ? seen : name === down ? cell : undefined);
+    return marking(down, cell);
   }
   if (state !== 'Blocked' && !hasCause(operation.status)) return () => undefined;
   const names = nodes.map(({ name }) => name);
   const { node } = subjectOf(operation.status, names);
   const held = state === 'Blocked' ? 'blocked' : 'late';
   const cell = reason === 'MachineUnknown' ? 'unreachable' : held;
-  return ({ name, seen }) => (seen === 'unreachable' ? seen : name === node ? cell : undefined);
+  return marking(node, cell);
+}
+
+/** Gives `cell` to the node that the status blames, unless a reading of the node has outdated that. */
+function marking(blamed: string | undefined, cell: Cell): (node: TableNode) => Cell | undefined {
+  return ({ name, seen }) => {
+    if (seen === 'unreachable') return seen;
+    return name === blamed && !(seen === 'healthy' && cell !== 'blocked') ? cell : undefined;
+  };
 }

@@ -49,3 +49,20 @@ it('stops asking for an acknowledgement that the engine has not seen yet', () =>
   expect(given('of another rotation')).toMatchObject({ state: 'ActionRequired', remedies });
   expect(given(handoffToken(waiting.status.caRotation))).toMatchObject({ state: 'Running', remedies: [] });
 });
+
+it.each([
+  ['PausedByUser', { paused: true }, { paused: false }, 'Paused', 'the operation was resumed'],
+  [
+    'WaitingApproval',
+    { keyRotation: { targets: ['etcd-encryption'], awaitApproval: true } },
+    { keyRotation: { targets: ['etcd-encryption'], awaitApproval: false } },
+    'ActionRequired',
+    'the new keys are approved',
+  ],
+])('shows the answer to %s before the engine has seen it', (reason, before, after, state, message) => {
+  const remedies = [{ action: 'run', description: 'Continue.' }];
+  const given = (spec) => operationStanding(withStatus(anOperation({ spec }), { reason, remedies }));
+
+  expect(given(before)).toMatchObject({ state, remedies });
+  expect(given(after)).toMatchObject({ state: 'Running', message, advice: '', remedies: [] });
+});

@@ -53,12 +53,20 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
     return { ...stored, advice: '', state: 'Queued' };
   if (isBlocked(operation)) return { ...stored, state: 'Blocked' };
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
-  // The status asks for the acknowledgement until the engine has seen it.
-  if (reason === 'AwaitingCredentials' && isHandOffComplete(operation))
-    return { reason, message: 'the hand-off is complete', advice: '', remedies: [], state: 'Running' };
+  const answer = unseenAnswer(operation);
+  if (answer !== undefined) return { reason, message: answer, advice: '', remedies: [], state: 'Running' };
   return {
     ...stored,
     ...(!needsAdvice(status) && { advice: '' }),
     state: ['AwaitingCredentials', 'WaitingApproval'].includes(status.reason) ? 'ActionRequired' : 'Running',
   };
+}
+
+/** What the user has done that the status still asks for, because the engine has not seen it yet. */
+function unseenAnswer(operation: TalosOperation): string | undefined {
+  const { spec, status } = operation;
+  if (status.reason === 'AwaitingCredentials' && isHandOffComplete(operation)) return 'the hand-off is complete';
+  if (status.reason === 'WaitingApproval' && spec.keyRotation?.awaitApproval === false)
+    return 'the new keys are approved';
+  return status.reason === 'PausedByUser' && !spec.paused ? 'the operation was resumed' : undefined;
 }

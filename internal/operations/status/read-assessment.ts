@@ -89,6 +89,11 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
+    reach: machines.map((each) => ({
+      name: each.name,
+      role: each.role,
+      unreachable: isOutOfReach({ machines: [each] }),
+    })),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
     ...(running ? componentsDuring(seen, running) : componentsOf(seen)),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
@@ -117,7 +122,8 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   const facts = factsOf({ store, view, clock }, report && (async () => report));
   const step =
     idleStep(idle, stored, compared) ||
-    (others.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared))) ||
+    (others.length > 0 &&
+      (await nextStep(facts, { ...stored, underWay: running, kept: { ...stored.kept, excludeNodes } }, compared))) ||
     workloadStep;
   const next = step && {
     ...step,

@@ -12,6 +12,7 @@ import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { leftToOwners } from '../../rotation/workloads/left.ts';
 import { type StaleWorkloads, staleWorkloadsOf } from '../../rotation/workloads/listed.ts';
+import { holdOf } from '../../rotation/workloads/switch-hold.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
@@ -116,7 +117,8 @@ async function currentStaleWorkloads(
   const latest = [underWay, ...judged].find((each) => each?.status.caRotation.targets.includes('kubernetes'));
   if (latest === undefined || isBeingAborted(latest)) return undefined;
   const live = latest === underWay ? (await view.observe(latest)).kubernetes.stalePods : undefined;
-  return staleWorkloadsOf(latest, live?.known ? leftToOwners(latest, live.value) : undefined);
+  if (!live?.known) return staleWorkloadsOf(latest);
+  return staleWorkloadsOf(latest, { ...leftToOwners(latest, live.value), ...holdOf(latest, live.value) });
 }
 
 /** One CA of the bundle. */

@@ -1,3 +1,4 @@
+import { CLAUSES } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, elapsedSince, firstOf, isKnown, timestamp } from '../context.ts';
 import { act, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
@@ -97,7 +98,7 @@ function whyNoDiscovery(context: Context): Obstacle | undefined {
 function whyUnaccepted({ observation: { operation } }: Context): Obstacle | undefined {
   const made = operation.status.joinRotation?.meshTrials ?? 0;
   if (made < (operation.spec.rotation?.meshInterruptions ?? 0)) return undefined;
-  const how = 'with --accept-mesh-interruption or spec.rotation.meshInterruptions.';
+  const how = `${CLAUSES.meshInterruption.cli} or spec.rotation.meshInterruptions.`;
   return made > 0
     ? [`trial ${made} was rolled back`, `Accept another interruption ${how}`]
     : [MESH_INTERRUPTION, `Accept that interruption ${how}`];

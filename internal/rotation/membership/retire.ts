@@ -1,4 +1,4 @@
-import type { RetireRequest } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, type RetireRequest } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, hasHealthyEtcd, isKnown, timestamp } from '../context.ts';
 import { act, blockedBy, type Decision, updateStatus } from '../decision.ts';
 import type { EtcdReading, MachineObservation } from '../observation.ts';
@@ -56,7 +56,7 @@ export function whyNotRetirable(context: Context, request: RetireRequest): strin
   if (isPastNodes(context)) return 'the operation no longer needs the nodes; let it finish, then replace the node';
   if (machinesIncomplete !== undefined && strayNodes.length === 0) return machinesIncomplete;
   const role = [...machines, ...(context.setAside ?? []), ...strayNodes].find((each) => each.name === name)?.role;
-  if (role === 'worker') return 'it is a worker; exclude it with --exclude-node, or delete its Node';
+  if (role === 'worker') return `it is a worker; ${CLAUSES.excludeWorker.cli}, or delete its Node`;
   const machine = machines.find((each) => each.name === name);
   const isUnlisted = unlisted?.known && unlisted.value.some((each) => each.name === name && each.answers);
   if (isUnlisted || (machine !== undefined && isAlive(machine))) return 'its Talos API still answers';

@@ -1,4 +1,4 @@
-import { isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
 import { remainsOf } from '../membership/retire.ts';
@@ -26,7 +26,7 @@ export function forStrayNode(context: Context): Remedy[] {
   if (stray.stray === 'no-address') {
     return [
       fix(
-        `If ${node} is a Talos machine, give its address with --node-address ${node}=ADDRESS or in spec.address of its TalosMachine.`,
+        `If ${node} is a Talos machine, give its ${CLAUSES.firstAddress.cli} ${node}=ADDRESS or in spec.address of its TalosMachine.`,
       ),
       exclude(context, node, `If ${node} is a virtual node, continue without it.`),
       { action: 'remove', node, description: `If ${node} is gone for good, ${deletion}` },
@@ -106,8 +106,7 @@ export function joinConfigArgs(role: 'controlplane' | 'worker'): string[] {
 export function forVacancy(context: Context): Remedy[] {
   if (context.stage === 'Pending')
     return [{ action: 'add-control-plane', description: 'Add a control plane, so that their number is odd.' }];
-  const description =
-    'Add a control plane, under a new name or that of one that was removed. Pass its usual config to --from, and apply the result.';
+  const description = `Add a control plane, under a new name or that of one that was removed. ${CLAUSES.usualConfig.cli}, and apply the result.`;
   const missing = context.status.retiredNodes?.at(-1)?.name ?? departed(context);
   return [
     { action: 'add-control-plane', description, args: joinConfigArgs('controlplane') },

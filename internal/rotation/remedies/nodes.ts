@@ -1,4 +1,4 @@
-import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
@@ -116,7 +116,7 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
     ];
   }
   const start = isOutOfReach(context.observation) ? `No node answers. ${CHECK_ROUTE} Then power on` : 'Power on';
-  const description = `${start} ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address, or with the controller set spec.address of its TalosMachine.`;
+  const description = `${start} ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, ${CLAUSES.newAddress.cli}.`;
   const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;
   return [
     { action: 'power-on', node, description },

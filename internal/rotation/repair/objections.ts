@@ -1,4 +1,11 @@
-import { CA_TARGETS, isCaTarget, JOIN_TARGETS, KEY_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  CLAUSES,
+  isCaTarget,
+  JOIN_TARGETS,
+  KEY_TARGETS,
+  type Target,
+} from '../../../api/v1alpha1/index.ts';
 import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine } from '../context.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
@@ -138,7 +145,7 @@ export function unknownValues(seen: Seen): Objection | undefined {
   const targets = [...new Set(unknown.map(({ target }) => target))].join(', ');
   return refused(
     `the history does not show whether the ${targets} on ${someNames(names)} is older or newer than the bundle's`,
-    `If the cluster was rotated from elsewhere, use that bundle: this one would bring an old secret back. If this bundle is current, run ichor config apply --approve-node ${names.join(',')}. To leave a worker as it is, use --exclude-node.`,
+    `If the cluster was rotated from elsewhere, use that bundle: this one would bring an old secret back. If this bundle is current, run ichor config apply --approve-node ${names.join(',')}. To leave a worker as it is, ${CLAUSES.leaveWorker.cli}.`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { TALOS_FEATURES, talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
 import { isMlDsa } from '../../../pkg/pki/index.ts';
 import { isKnown } from '../context.ts';
@@ -35,5 +35,5 @@ function versionProblem({ machines, machinesIncomplete, unlisted }: Observation)
 function companyProblem({ operation }: Observation, ca: SourceCa): string | undefined {
   const isProven = ca.new.algorithm === ca.old.algorithm && ca.keepsLabel;
   if (isProven || targetsOfOperation(operation).length === 1) return undefined;
-  return 'and this cluster has not run with that parameter set and PEM label. Rotate it first with --only talos, which can still be aborted if Talos cannot read the key';
+  return `and this cluster has not run with that parameter set and PEM label. ${CLAUSES.talosAlone.cli}, which can still be aborted if Talos cannot read the key`;
 }

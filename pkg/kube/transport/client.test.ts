@@ -55,6 +55,31 @@ describe('a client of one API server', () => {
     ]);
   });
 
+  it.each([
+    ['/api/v1/nodes', false],
+    ['/api/v1/namespaces', false],
+    ['/api/v1/namespaces/a/', false],
+    ['/api/v1/namespaces/a/configmaps', false],
+    ['/api/v1/namespaces/a/configmaps/', false],
+    ['/api/v1/namespaces/a/configmaps/?b', false],
+    ['/api/v1/namespaces/a/configmaps/b/..', false],
+    ['/api/v1/namespaces//configmaps', false],
+    ['/apis/apps/v1/deployments', false],
+    ['/apis/apps/v1/namespaces/a/deployments', false],
+    ['/api/v1/nodes/a', true],
+    ['/api/v1/namespaces/a', true],
+    ['/api/v1/namespaces/a/configmaps/b', true],
+    ['/apis/apps/v1/namespaces/a/deployments/b', true],
+    ['/apis/storage.k8s.io/v1/csinodes/a', true],
+  ])('sends a DELETE of %s only if it names an object: %s', async (path, isSent) => {
+    await using server = await startKubeServer({ answer: () => ({ json: {} }) });
+
+    const outcome = await server.client().request({ method: 'DELETE', path, doing: 'delete' }).catch(String);
+
+    expect(outcome).toEqual(isSent ? {} : expect.stringContaining('a DELETE must name one object'));
+    expect(server.seen).toHaveLength(Number(isSent));
+  });
+
   it('reuses one connection for consecutive calls', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const client = server.client();

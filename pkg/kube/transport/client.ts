@@ -135,7 +135,10 @@ export interface WatchEvent<T> {
 export interface KubeClient {
   /** The API server's URL, as `https://host:port`. */
   readonly server: string;
-  /** Sends one request. `T` is the expected reply type. Fields that it does not declare are preserved. */
+  /**
+   * Sends one request. `T` is the expected reply type. Fields that it does not declare are preserved. A DELETE that
+   * names no object is not sent, and fails with a TypeError.
+   */
   request<T = unknown>(request: KubeRequest): Promise<T>;
   /** Events until the server ends the watch, the signal aborts or an error is thrown (`expired`: list again). */
   watch<T>(request: WatchRequest): AsyncIterable<WatchEvent<T>>;
@@ -165,6 +168,8 @@ export function createKubeClient(options: KubeClientOptions): KubeClient {
   return {
     server: binding.server,
     async request<T>(request: KubeRequest): Promise<T> {
+      if (request.method === 'DELETE' && !namesOneObject(request.path))
+        throw new TypeError(`a DELETE must name one object, and ${request.path} does not`);
       const limits = {
         deadlineMs: request.deadlineMs ?? options.deadlineMs ?? DEADLINE_MS,
         maxReplyBytes: request.maxReplyBytes ?? options.maxReplyBytes ?? MAX_REPLY_BYTES,
@@ -185,6 +190,18 @@ export function createKubeClient(options: KubeClientOptions): KubeClient {
       kept.agent.destroy();
     },
   };
+}
+
+/** Whether a path goes beyond a collection. An API server answers the DELETE of a collection by deleting all of it. */
+function namesOneObject(path: string): boolean {
+  const [root, ...parts] = path
+    .replace(/[?#].*/s, '')
+    .split('/')
+    .slice(1);
+  if (parts.some((part) => /^(\.|%2e){0,2}$/i.test(part))) return false;
+  const inGroup = parts.slice(root === 'api' ? 1 : 2);
+  const isNamespaced = inGroup[0] === 'namespaces' && inGroup.length > 2;
+  return inGroup.length >= (isNamespaced ? 4 : 2);
 }
 
 function bind(options: KubeClientOptions): Binding {

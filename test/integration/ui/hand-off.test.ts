@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { startLab } from '../../../internal/lab/lab.ts';
 import { createKubeClient, fromKubeconfig, listNodes } from '../../../pkg/kube/index.ts';
 import { aFolder } from '../../builders/cli.ts';
-import { launchBrowser, openTab } from '../../real/ui/browser.ts';
+import { launchBrowser, openTab, setHidden } from '../../real/ui/browser.ts';
 import { LAB } from '../../real/ui/journey.ts';
 import { apiClient } from '../../support/api-client.ts';
 import { describeReal } from '../../support/real.ts';
@@ -112,6 +112,38 @@ describeReal('the hand-off in Chromium', { programs: ['chromium'] }, () => {
 
     await api.deleteOperation({ cluster: 'lab', name: second });
     expect(await works(await tab.download('Download kubeconfig'))).toBe(true);
+    expect(tab.problems).toEqual([]);
+  });
+
+  it('says why an abort has become impossible, and gives a tab that was hidden the current credentials', async () => {
+    await using site = await aSite({ workers: 0 });
+    const { tab, api } = site;
+    const { page } = tab;
+    const read = async (name: string) => (await api.getOperation({ cluster: 'lab', name })).operation;
+    async function completeElsewhere(name: string): Promise<void> {
+      await expect.poll(async () => (await read(name)).state, { timeout: 120_000 }).toBe('ActionRequired');
+      await api.acknowledgeCredentials({ cluster: 'lab', name, handoffToken: (await read(name)).handoffToken });
+      await expect.poll(async () => (await read(name)).state, { timeout: 120_000 }).toBe('Completed');
+    }
+    const first = await site.rotate();
+    await tab.press('Abort');
+    await completeElsewhere(first);
+    await tab.see('Report (JSON)');
+    const dialog = page.getByRole('alertdialog');
+    expect(await dialog.allTextContents()).toEqual([expect.stringContaining('passed its point of no return')]);
+    await tab.inspect('abort-too-late');
+    await page.keyboard.press('Escape');
+    const earlier = await tab.download('Download kubeconfig');
+
+    await setHidden(page, true);
+    // The server releases the lock a moment after the rotation has completed.
+    let second = '';
+    const start = () => api.createOperation({ cluster: 'lab', targets: ['talos', 'kubernetes'] });
+    await expect.poll(async () => (second = (await start()).operation.name)).not.toBe('');
+    await completeElsewhere(second);
+    await setHidden(page, false);
+
+    expect([await works(earlier), await works(await tab.download('Download kubeconfig'))]).toEqual([false, true]);
     expect(tab.problems).toEqual([]);
   });
 });

@@ -35,6 +35,13 @@ describeReal('the start form in Chromium', { programs: ['chromium'] }, () => {
       await tab.press('Back');
     }
 
+    const skipped = dialog.getByLabel('Workloads to skip');
+    await skipped.fill('no/such');
+    await tab.press('Review plan');
+    await tab.see(/no such workload\s*Name it as NAMESPACE/);
+    if (await dialog.getByRole('button', { name: 'Back' }).isVisible()) await tab.press('Back');
+    await skipped.fill('');
+
     // The request never gets an answer.
     await page.route('**/CreateOperation', () => undefined);
     await tab.press('Review plan');

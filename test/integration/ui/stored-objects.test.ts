@@ -4,7 +4,7 @@ import { APPROVE_ANNOTATION, ROTATION_POLICY, TALOS_CLUSTER } from '../../../api
 import { getPolicy } from '../../../internal/operations/policy/approve.ts';
 import { type ObjectName, objectsOf, openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
 import { anOperation } from '../../builders/rotation.ts';
-import { eventually } from '../../real/controller/managed-lab.ts';
+import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
 import { enter, launchBrowser, openTab } from '../../real/ui/browser.ts';
 import {
@@ -208,6 +208,9 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(await page.locator('.figures dd').allTextContents()).toEqual(['2', '1', '2', '0']);
     expect(await controls()).toEqual([]);
     await tab.inspect('policies');
+    await page.setViewportSize({ width: 390, height: 800 });
+    const [onPhone] = await page.getByRole('row', { name: /^prod/ }).allInnerTexts();
+    expect(onPhone).toMatch(/Last rotation: .*Next rotation: .*\d/s);
 
     await open(`/clusters/${namespace}/edge`, 'The policy weekly is invalid');
     expect(await controls()).toEqual([]);
@@ -294,6 +297,24 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
+  it('shows a resume and an abort that no controller has seen', async () => {
+    await using managed = await startManagedLab(server);
+    const { store } = managed;
+    const at = { namespace: store.namespace };
+    const created = await store.createOperation({ name: 'new', spec: anOperation().spec });
+    const paused = { phase: 'Paused', reason: 'PausedByUser', message: 'paused' };
+    await store.updateOperation(created, { status: { ...created.status, ...paused }, finalizers: [] });
+    const token = await createUser(server.client, { namespace: at.namespace, name: 'operator' }, OPERATOR);
+    await using tab = await openTab(browser, `${ui.url}/clusters/${at.namespace}/lab/operations/new#token=${token}`);
+
+    await tab.see('the operation was resumed');
+    await tab.confirm('Abort');
+    await tab.see('The abort is complete');
+    await tab.page.reload();
+    await tab.see('deleted the operation before it had changed anything');
+    expect(tab.problems).toEqual([]);
+  });
+
   it('shows one notice for findings that share a cause, and never shows a cluster with an outdated status as in sync', async () => {
     const at = { namespace: await server.newNamespace(), name: 'prod' };
     const error = 'untrusted-server: cp1 presented a certificate of another CA';
@@ -366,6 +387,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     await tab.page.getByRole('link', { name: 'revision-4' }).click();
     await tab.page.getByRole('heading', { name: 'revision-4' }).waitFor();
     await tab.confirm('Approve');
+    await tab.see('Key revision 4 is approved');
     await eventually(async () =>
       expect((await getPolicy(server.client, { namespace, name: 'pair' })).metadata.annotations).toEqual({
         [APPROVE_ANNOTATION]: 'abc123',

@@ -4,6 +4,7 @@ import { startLab } from '../../../internal/lab/lab.ts';
 import { aFolder } from '../../builders/cli.ts';
 import { launchBrowser, openTab, type Tab } from '../../real/ui/browser.ts';
 import { LAB } from '../../real/ui/journey.ts';
+import { apiClient } from '../../support/api-client.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
 import { output } from '../../support/run.ts';
@@ -19,7 +20,7 @@ async function expectRows({ page }: Tab, states: readonly RegExp[]): Promise<voi
     .toEqual(states.map((state) => expect.stringMatching(state)));
 }
 
-describeReal('an unhealthy control plane in Chromium', { programs: ['chromium', 'kubectl'] }, () => {
+describeReal('an unhealthy control plane in Chromium', { programs: ['chromium'] }, () => {
   it.each([
     ['etcd-stop', /^Not ready.*etcd on cp2/],
     ['frozen-apiserver', /^Not ready.*kube-apiserver on cp2/],
@@ -41,7 +42,41 @@ describeReal('an unhealthy control plane in Chromium', { programs: ['chromium', 
     expect(tab.problems).toEqual([]);
   });
 
-  it('is not ready under the controller, which sees the repair before its next resync', {
+  it('is to be powered on while a rotation waits for it, and is shown as back afterwards', {
+    timeout: 300_000,
+  }, async () => {
+    using folder = aFolder();
+    const directory = join(folder.path, 'lab');
+    await using lab = await startLab({ ...LAB, controlPlanes: 3, workers: 0, directory });
+    await using browser = await launchBrowser();
+    await using ui = await startUi(directory);
+    await using tab = await openTab(browser, ui.url);
+    const [url, token] = ui.url.split('/#token=');
+    const api = apiClient(url, { token });
+    const { operation } = await api.createOperation({ cluster: 'lab', targets: ['talos'] });
+    const at = { cluster: 'lab', name: operation.name };
+    await expect.poll(async () => (await api.getOperation(at)).operation.stage).toBe('AwaitingCredentials');
+    lab.break('power-loss', 'cp2');
+    await api.deleteOperation(at);
+
+    const advice = /Power on cp2.*gone for good, remove its etcd member.*retire-node.*--node cp2/;
+    await tab.page.getByRole('link', { name: 'lab', exact: true }).click();
+    await tab.see(advice);
+    await tab.page.getByRole('link', { name: 'View rotation' }).click();
+    await tab.page
+      .getByRole('status')
+      .filter({ hasText: /Power on cp2/ })
+      .waitFor();
+    await tab.inspect('powered-off');
+
+    lab.mend();
+    await tab.see('The abort is complete');
+    await tab.page.getByRole('link', { name: 'Go to the cluster' }).click();
+    await expectRows(tab, [READY, READY, READY]);
+    expect(tab.problems).toEqual([]);
+  });
+
+  it('is not ready under the controller, which sees the fault and the repair before its next resync', {
     timeout: 300_000,
   }, async () => {
     await using stack = new AsyncDisposableStack();
@@ -56,9 +91,6 @@ describeReal('an unhealthy control plane in Chromium', { programs: ['chromium', 
     await expectRows(tab, [READY, READY, READY]);
 
     await lab('break etcd-stop cp2 --dir lab');
-    // A changed spec makes the controller read the nodes now.
-    const patch = 'patch taloscluster prod --type merge -p {"spec":{"historyLimit":7}}';
-    await output('kubectl', `--kubeconfig lab/management.kubeconfig -n ichor-system ${patch}`.split(' '), options);
     await expectRows(tab, [/^Not ready.*etcd on cp2/, READY, READY]);
     await tab.inspect('etcd-stop-controller');
 

@@ -17,7 +17,9 @@ export function mentionsIn(source: string): Mention[] {
     .replaceAll(/\$\{(?:[^{}`]|\{[^{}`]*\})*\}|\{\{[^{}]*\}\}/g, 'VALUE');
   return [...text.matchAll(START)].map(({ 1: program = '', index }) => {
     const args = wordsAt(text.slice(index + program.length));
-    return { program, args, isCode: text[index - 1] === '`' || args.some((word) => word.startsWith('-')) };
+    // A backtick also opens a template literal, such as the sentence "talosctl and kubectl fail".
+    const startsSpan = text[index - 1] === '`' && args[0] !== 'and';
+    return { program, args, isCode: startsSpan || args.some((word) => word.startsWith('-')) };
   });
 }
 

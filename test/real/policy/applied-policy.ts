@@ -22,7 +22,8 @@ export interface AppliedPolicy {
 
 /** The spec of a manifest in docs/examples. */
 export async function exampleSpec(name: string): Promise<object> {
-  return parse(await readFile(new URL(`../../../docs/examples/${name}.yaml`, import.meta.url), 'utf8')).spec;
+  const text = await readFile(new URL(`../../../docs/examples/${name}.yaml`, import.meta.url), 'utf8');
+  return parse(text.replace('age1...', 'age1mine')).spec;
 }
 
 export async function applyPolicy(

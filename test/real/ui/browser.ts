@@ -83,6 +83,14 @@ export async function enter({ page }: Tab, field: string, value: string): Promis
   await page.keyboard.press('Enter');
 }
 
+/** Tells a page that its tab has gone to the background, or has come back. Headless Chromium hides no tab. */
+export async function setHidden(page: Page, isHidden: boolean): Promise<void> {
+  await page.evaluate(`
+    Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true });
+    document.dispatchEvent(new Event('visibilitychange'));
+  `);
+}
+
 const FIND_PROBLEMS = `axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) => [
   ...violations.map(({ id, nodes }) => id + ' at ' + nodes[0].html),
   ...(document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : []),

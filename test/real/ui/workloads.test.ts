@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Locator } from 'playwright-core';
 import { expect, it } from 'vitest';
-import { MAX_NAMED_WORKLOADS } from '../../../api/v1alpha1/index.ts';
+import { HANDOFF_ANNOTATION, handoffToken, MAX_NAMED_WORKLOADS } from '../../../api/v1alpha1/index.ts';
 import { ROTATION_POLICY, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import { evidenceOf } from '../../../internal/engine/report/evidence.ts';
 import { writeEvidence } from '../../../internal/store/evidence.ts';
@@ -90,6 +90,27 @@ async function checkHandOff(tab: Tab, report: (status: object) => Promise<void>)
   await tab.inspect('workloads-handoff-short');
 }
 
+async function checkHold(tab: Tab, report: (status: object) => Promise<void>): Promise<void> {
+  const awaited = [VAULT.owner, DATABASE.owner, LEFT[2]];
+  await report({
+    ...{ phase: 'Paused', reason: 'AwaitingWorkloadRestarts', message: 'waiting for their owners to restart them' },
+    remedies: ['Take these steps.', 'Annotate them.'].map((description) => ({ action: 'fix', description })),
+    caRotation: {
+      ...atHandOff.caRotation,
+      staleWorkloads: { total: 5, owners: LEFT.slice(0, 5), details: [VAULT, DATABASE], awaited },
+    },
+  });
+  await tab.see('Both CAs work meanwhile');
+  const rows = tab.page.getByRole('status').locator('.step-workloads > li');
+  expect(await rows.allTextContents()).toEqual([
+    expect.stringMatching(/^vault\/StatefulSet\/vault.*vault write.* && kubectl -n vault annotate(?!.*without rest)/),
+    expect.stringMatching(/^db\/Cluster\/orders.*kubectl cnpg restart orders -n dbCopy$/),
+    expect.stringMatching(/service-0.*rollout restart.*without restarting it.*annotate deployment\/service-0/),
+  ]);
+  expect(await tab.page.getByText('vault write').count()).toBe(1);
+  await tab.inspect('workloads-hold');
+}
+
 async function checkResult(tab: Tab): Promise<void> {
   const { page } = tab;
   const [table, secrets, history] = ['Workloads', 'Secrets', 'History'].map((name) =>
@@ -151,6 +172,9 @@ describeReal('55 workloads in the web UI', { tools: [...MANAGEMENT_TOOLS, 'kubec
     await using browser = await launchBrowser();
     await using tab = await openTab(browser, `${ui.url}/clusters/${namespace}/lab/operations/rotate#token=${token}`);
     await checkHandOff(tab, (status) => report({ ...operation.status, ...status }));
+    const annotations = { [HANDOFF_ANNOTATION]: handoffToken(atHandOff.caRotation) };
+    operation = await store.updateOperation(operation, { annotations });
+    await checkHold(tab, report);
 
     const refusals = spec.caRotation.targets.map((target) => ({
       target,

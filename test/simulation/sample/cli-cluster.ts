@@ -11,7 +11,7 @@ import { createFaultPlan, createProcess, createSimConnections } from '../ports/i
 
 export const mint = await createMint(4);
 
-type Surroundings = Pick<CliOptions, 'answers' | 'stdin' | 'isTerminal' | 'size' | 'env'> & {
+type Surroundings = Pick<CliOptions, 'answers' | 'stdin' | 'isTerminal' | 'size' | 'env' | 'home'> & {
   /** The default store is quick, and writes no rules for git. */
   readonly openStore?: typeof openQuickStore;
 };

@@ -31,11 +31,16 @@ export function apiOf(witness, fleet, cluster) {
     witness.time.during(service[method](create(CreateOperationRequestSchema, { ...cluster, ...fields }), context));
 }
 
-/** A simulated cluster that is registered with the real controller. */
-export async function aManagedCluster(workers = 0, controlPlanes = 1) {
+/** A simulated cluster that is registered with the real controller. `wrap` changes what the controller sees. */
+export async function aManagedCluster(
+  workers = 0,
+  controlPlanes = 1,
+  wrap = (connections) => connections,
+  isOwn = false,
+) {
   const world = await aWorld(workers, controlPlanes);
   const [witness, home] = [createWitness(world), aFolder()];
-  const management = await startManagement(witness, home.path);
+  const management = await startManagement({ ...witness, connect: () => wrap(witness.connect()) }, home.path, isOwn);
   onTestFinished(async () => {
     await management[Symbol.asyncDispose]();
     home[Symbol.dispose]();

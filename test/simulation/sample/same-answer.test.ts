@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { operationResponse } from '../../../internal/server/messages.ts';
+import { pageText } from '../../../internal/server/steps.ts';
 import { answer } from '../../../internal/simulator/index.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
 import { CHECK, exited } from './cli-cluster.ts';
@@ -53,13 +54,20 @@ const SITUATIONS = [
   },
 ];
 
+/** The wire API has a browser's words where the CLI names a bare flag. */
+const onPage = (text: string) =>
+  pageText(text, {
+    namespace: CLUSTER.namespace,
+    selection: () => ['-n', CLUSTER.namespace, '--cluster', CLUSTER.name],
+  });
+
 /** Checks that the CLI's output and `status.advice` have the steps of the wire API, and returns those as text. */
 function expectSameSteps(steps, printed: string, advice: string): string {
   expect(advice.match(/^- /gm)).toHaveLength(steps.length);
   for (const { text, command = '', topic } of steps) {
-    expect(advice).toContain(text);
+    expect(onPage(advice)).toContain(text);
     expect(advice).toContain(command);
-    expect(printed).toContain(text);
+    expect(onPage(printed)).toContain(text);
     // The CLI has written the credentials, and names their files instead.
     if (topic !== 'credentials') expect(printed).toContain(command.split(' -n ')[0]);
   }

@@ -1,90 +1,10 @@
-import { once } from 'node:events';
 import { chmodSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runCli } from '../../../internal/cli/run-cli.ts';
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig, writeTalosconfig } from '../../../pkg/talos/index.ts';
-import { aCliEnvironment } from '../../builders/cli.ts';
-import { createWitness } from '../journeys/witness.ts';
-import { AUDIT_POLICY_FILE } from '../ports/quiet-logs.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { exited } from './cli-cluster.ts';
-
-function withAuditLevel(real, level: string) {
-  return (options) => {
-    const client = real.talos(options);
-    const readFile = async (path, call) =>
-      path === AUDIT_POLICY_FILE ? Buffer.from(`rules: [{level: ${level}}]`) : client.readFile(path, call);
-    return { ...client, readFile };
-  };
-}
-
-it.each([
-  ['Metadata', true],
-  ['RequestResponse', false],
-])('a dry run under the audit level %s asks for Secrets: %s', async (level, isAsked) => {
-  const cluster = await aCaCluster(1);
-  const real = cluster.connect();
-  const paths = [];
-  const talos = withAuditLevel(real, level);
-  const kube = (options) => {
-    const client = real.kube(options);
-    return {
-      ...client,
-      request: (request) => paths.push(`${request.method} ${request.path}`) && client.request(request),
-    };
-  };
-
-  for (const target of ['talos-token', 'etcd-encryption']) {
-    paths.length = 0;
-    const said = exited(await cluster.ichor(`cluster rotate --only ${target} --dry-run`, { ...real, talos, kube }));
-
-    expect(
-      paths.some((path) => /^(GET|PATCH|PUT) .*\/secrets/.test(path)),
-      target,
-    ).toBe(isAsked);
-    expect(/into the audit log of cp1|could not search every Secret/.test(said), target).toBe(!isAsked);
-  }
-});
-
-it.each([
-  ['Request', 'kubernetes', true],
-  ['Metadata', 'kubernetes', false],
-  ['Request', 'etcd', false],
-])(
-  'register warns only of its own cluster that logs Secrets (%s, served under the %s CA)',
-  async (level, name, warns) => {
-    const cluster = await aCaCluster(1);
-    const witness = createWitness(cluster.world);
-    const [real, ca] = [witness.connect(), cluster.world.bundle[name]];
-    const profile = { subject: { cn: 'management' }, usages: ['server'], ips: ['127.0.0.1'], validityMs: 3_600_000 };
-    const { certificate, key } = await issueLeaf(ca, { ...profile, now: Date.now() });
-    await using server = createServer({ cert: certificate.pem, key: key.expose() }, (_request, response) =>
-      response.setHeader('content-type', 'application/json').end('{"metadata":{},"items":[]}'),
-    ).listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const entry = {
-      server: `https://127.0.0.1:${server.address().port}`,
-      'certificate-authority-data': btoa(ca.certificate.pem),
-    };
-    const config = {
-      'current-context': 'm',
-      contexts: [{ name: 'm', context: { cluster: 'm', user: 'm' } }],
-      clusters: [{ name: 'm', cluster: entry }],
-      users: [{ name: 'm', user: { token: 't' } }],
-    };
-    writeFileSync(join(cluster.path, 'management'), JSON.stringify(config));
-
-    const connections = { ...real, talos: withAuditLevel(real, level) };
-    const { environment, printed } = aCliEnvironment({ directory: cluster.path, answers: [false], connections });
-    const args = ['cluster', 'register', '--kubeconfig', 'management'];
-    const code = await witness.time.during(runCli(args, { ...environment, clock: witness.time.forUser() }));
-
-    expect(exited({ code, ...printed }, 'declined').includes('into the audit log of cp1')).toBe(warns);
-  },
-);
 
 it("an import reaches Kubernetes through the proxy of this cluster's kubeconfig", async () => {
   const cluster = await aCaCluster(1, {}, { env: { KUBECONFIG: 'other:mine' } });

@@ -93,9 +93,9 @@ export async function aTroubledCluster(controlPlanes, workers, more = {}) {
      * Checks that the cluster has exactly these nodes, each matches the new bundle, and every etcd has loaded only the
      * bundle's CA.
      */
-    async expectRotated(names) {
-      const { machines, drift, operation } = JSON.parse((await ichor('cluster status -o json')).stdout);
-      expect(read('secrets.yaml')).not.toBe(before);
+    async expectRotated(names, dir = '.') {
+      const { machines, drift, operation } = JSON.parse((await ichor(`cluster status -o json --dir ${dir}`)).stdout);
+      expect(read(`${dir}/secrets.yaml`)).not.toBe(before);
       expect({ drift, operation }).toEqual({ drift: [], operation: null });
       expect(machines.map(({ name, node }) => `${name} ${node}`)).toEqual(
         names.toSorted().map((name) => `${name} Ready`),

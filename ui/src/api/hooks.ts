@@ -1,6 +1,7 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 import { useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import { isRefusal } from './client.ts';
+import { rejectToken, stopBorrowing } from './token.ts';
 
 /**
  * Data from the server. While it loads, neither field is set. If both are set, the connection was lost and `data` is
@@ -36,18 +37,18 @@ export function useStream<T>(source: Source<T>, againMs = 100): Remote<T> {
     const unmounted = new AbortController();
     let timer: number | undefined;
     async function open(): Promise<void> {
-      let waitMs = againMs;
+      let waitMs: number | undefined = againMs;
       try {
         await consume(source, unmounted.signal, (data) => setRemote({ source, data }));
       } catch (cause) {
         if (unmounted.signal.aborted) return;
         const error = ConnectError.from(cause);
+        if (error.code === Code.Unauthenticated) return rejectToken(error);
         const isRefused = isRefusal(error);
         setRemote((last) => ({ source, data: last.source === source && !isRefused ? last.data : undefined, error }));
-        if (isRefused && error.code !== Code.NotFound) return;
-        waitMs = isRefused ? NOT_FOUND_RETRY_MS : RETRY_MS;
+        waitMs = retryMsAfter(error);
       }
-      if (!unmounted.signal.aborted) timer = window.setTimeout(() => void open(), waitMs);
+      if (waitMs !== undefined && !unmounted.signal.aborted) timer = window.setTimeout(() => void open(), waitMs);
     }
     void open();
     return () => {
@@ -56,6 +57,11 @@ export function useStream<T>(source: Source<T>, againMs = 100): Remote<T> {
     };
   }, [source, againMs, isHidden]);
   return remote.source === source ? remote : {};
+}
+
+function retryMsAfter(error: ConnectError): number | undefined {
+  if (error.code === Code.NotFound) return NOT_FOUND_RETRY_MS;
+  return isRefusal(error) ? undefined : RETRY_MS;
 }
 
 function onVisibilityChange(listener: () => void): () => void {
@@ -71,6 +77,7 @@ async function consume<T>(source: Source<T>, signal: AbortSignal, onData: (data:
     for await (const data of source(AbortSignal.any([signal, silent.signal]))) {
       clearTimeout(watchdog);
       watchdog = arm();
+      stopBorrowing();
       if (data !== undefined) onData(data);
     }
   } finally {

@@ -1,3 +1,4 @@
+import type { ConnectError } from '@connectrpc/connect';
 import { useSyncExternalStore } from 'react';
 
 // The token is kept per tab and sent as a header. With no cookie, another site cannot make a call as the user. A new
@@ -8,13 +9,17 @@ type TabMessage = { readonly kind: 'ask' } | { readonly kind: 'offer' | 'sign-ou
 
 let tabs: BroadcastChannel | undefined;
 
+/** Whether this tab takes another tab's token. That ends once it has a user, so that it never becomes someone else. */
+let mayBorrow = true;
+
+let rejection: ConnectError | undefined;
+
 function tell(message: TabMessage): void {
   tabs?.postMessage(message);
 }
 
 /** Asks the other tabs for their token if this one has none, and answers them from now on. */
 export function shareToken(): void {
-  let isAsking = readToken() === null;
   tabs = new BroadcastChannel(KEY);
   tabs.addEventListener('message', ({ data }: MessageEvent<TabMessage>) => {
     const token = readToken();
@@ -22,12 +27,26 @@ export function shareToken(): void {
       if (token !== null) tell({ kind: 'offer', token });
     } else if (data.kind === 'sign-out') {
       if (data.token === token) setToken(null);
-    } else if (isAsking) {
-      isAsking = false;
-      if (token === null) setToken(data.token);
-    }
+    } else if (mayBorrow && token === null) setToken(data.token);
   });
-  if (isAsking) tell({ kind: 'ask' });
+  if (readToken() === null) tell({ kind: 'ask' });
+}
+
+/** Called when the user has entered a token, or the server has accepted one. */
+export function stopBorrowing(): void {
+  mayBorrow = false;
+}
+
+/** Drops a rejected token from every tab, because a hidden one would go on offering it. Another may have a good one. */
+export function rejectToken(error: ConnectError): void {
+  rejection = error;
+  signOut();
+  if (mayBorrow) tell({ kind: 'ask' });
+}
+
+/** Why the server rejected the token that this tab had last, if it did. */
+export function lastRejection(): ConnectError | undefined {
+  return rejection;
 }
 
 /** Signs out every tab that has this tab's token. */
@@ -44,7 +63,10 @@ export function readToken(): string | null {
 /** Signs in, or signs out with `null`. */
 export function setToken(token: string | null): void {
   if (token === null) sessionStorage.removeItem(KEY);
-  else sessionStorage.setItem(KEY, token);
+  else {
+    sessionStorage.setItem(KEY, token);
+    rejection = undefined;
+  }
   dispatchEvent(new Event(KEY));
 }
 

@@ -9,10 +9,19 @@ import { causesOf } from './findings.ts';
 
 const MOST_LINES = 10;
 
+export interface AssessmentProps {
+  readonly cluster: Cluster;
+  readonly target: ClusterRef;
+  /** Whether the active operation waits for the owner to restart workloads. */
+  readonly isHeld: boolean;
+}
+
 /** Shows a notice for each of the cluster's problems, followed by the recommended next step. */
-export function Assessment({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
+export function Assessment({ cluster, target, isHeld }: AssessmentProps): ReactNode {
   const { next, choices, activeOperation: active } = cluster;
   const isHalted = active !== undefined && (active.state === 'Stopped' || (active.state === 'Paused' && !next));
+  // Any other finding may have the more urgent step.
+  const held = isHeld && cluster.findings.every(({ kind }) => kind === 'Blocked') ? active : undefined;
   return (
     <>
       {causesOf(cluster).map(({ tone, title, messages, details, operations }) => (
@@ -33,7 +42,7 @@ export function Assessment({ cluster, target }: { cluster: Cluster; target: Clus
       ))}
       {(next !== undefined || isHalted) && (
         <Notice tone="info" title="Next step">
-          {next && <Remedies remedies={[next]} />}
+          {held ? <RestartStep target={{ ...target, name: held.name }} /> : next && <Remedies remedies={[next]} />}
           {isHalted && <ResumeStep target={{ ...target, name: active.name }} />}
           {choices.length > 0 && (
             // The choices are shown side by side and not numbered, because none of them is the default.
@@ -58,6 +67,14 @@ function ResumeStep({ target }: { target: OperationRef }): ReactNode {
   return (
     <p>
       <Link href={operationPath(target)}>Resume operation {target.name}</Link> from its page.
+    </p>
+  );
+}
+
+function RestartStep({ target }: { target: OperationRef }): ReactNode {
+  return (
+    <p>
+      Restart these workloads. <Link href={operationPath(target)}>The operation's page</Link> has the step for each.
     </p>
   );
 }

@@ -6,19 +6,20 @@ import { api, type ClusterRef } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { Command } from '../components/command.tsx';
-import { Badge, Notice, StateBadge } from '../components/feedback.tsx';
+import { Badge, Lines, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { Paged } from '../components/paged.tsx';
 import { dateTime } from '../format.ts';
+import { awaitsRestarts } from '../operation/awaited.tsx';
 import { WorkloadsBadge } from '../operation/workloads.tsx';
 import { Approval } from '../policies/approval.tsx';
 import { operationPath } from '../routes.ts';
 import { StartButton } from '../start/start-dialog.tsx';
-import { targetList } from '../targets.ts';
-import { Assessment } from './assessment.tsx';
+import { targetList, targetTitle } from '../targets.ts';
+import { Assessment, type AssessmentProps } from './assessment.tsx';
 import { ClusterBadges, LastCheck } from './cluster-badges.tsx';
-import { isInvalid } from './findings.ts';
+import { expiryTone, isInvalid } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -66,7 +67,7 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
         {(data) =>
           data && (
             <>
-              <Notices cluster={data.cluster} target={target} />
+              <Notices cluster={data.cluster} target={target} isHeld={data.operations.some(awaitsRestarts)} />
               <Card
                 title="Secrets"
                 aside={
@@ -91,10 +92,11 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   );
 }
 
-function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
+function Notices({ cluster, target, isHeld }: AssessmentProps): ReactNode {
   return (
     <>
-      <Assessment cluster={cluster} target={target} />
+      <Assessment cluster={cluster} target={target} isHeld={isHeld} />
+      <Expiry cluster={cluster} />
       {cluster.backupStale && (
         <Notice tone="warning" title="The backup of the secrets bundle is out of date">
           <p>Export the current keys.</p>
@@ -115,6 +117,19 @@ function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }):
         <Approval key={approval.name} target={target} approval={approval} />
       ))}
     </>
+  );
+}
+
+/** The next step for the CAs that expire soon. The assessment has the step for one that has expired. */
+function Expiry({ cluster: { materials, activeOperation } }: { cluster: Cluster }): ReactNode {
+  const expiring = materials.filter((material) => expiryTone(material, Date.now()) === 'warning');
+  if (expiring.length === 0 || activeOperation !== undefined) return null;
+  const them = expiring.length === 1 ? 'it' : 'them';
+  return (
+    <Notice tone="warning" title={`${expiring.length === 1 ? 'A CA expires' : 'CAs expire'} soon`}>
+      <Lines lines={expiring.map(({ target, expiresAt }) => `${targetTitle(target)}: ${dateTime(expiresAt)}`)} />
+      <p>Choose Rotate and select {them} before then. Replacing an expired CA is an outage.</p>
+    </Notice>
   );
 }
 

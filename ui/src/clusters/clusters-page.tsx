@@ -111,6 +111,9 @@ function ClusterCard({
   const { namespace, name, activeOperation, nextRunAt } = cluster;
   const target = { namespace, cluster: name };
   const [failing, ...alsoFailing] = cluster.findings.filter(({ kind }) => kind === 'WorkloadFailing');
+  const blocked = cluster.findings.find(
+    ({ kind, operation }) => kind === 'Blocked' && operation === activeOperation?.name,
+  );
   return (
     <article className="card cluster">
       <div className="stack">
@@ -127,9 +130,14 @@ function ClusterCard({
             {alsoFailing.length > 0 && ` (and ${alsoFailing.length} more)`}
           </p>
         )}
+        {blocked && activeOperation?.state === 'Blocked' && (
+          <p className="sentence">
+            <Breakable text={blocked.message} />
+          </p>
+        )}
         {activeOperation !== undefined && (
           <Link href={operationPath({ ...target, name: activeOperation.name })}>
-            View rotation: {words(activeOperation.stage)}
+            View rotation{activeOperation.state !== 'Blocked' && `: ${words(activeOperation.stage)}`}
           </Link>
         )}
         <div className="muted">

@@ -71,6 +71,8 @@ interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children' | 'is
   /** What to check before answering. */
   readonly details?: ReactNode;
   readonly variant: 'primary' | 'destructive';
+  /** Why the call is no longer possible. The button is then gone, and a dialog that was open says this instead. */
+  readonly tooLate?: string | undefined;
 }
 
 /** A button that asks before it makes its call. A refusal is shown in the dialog. */
@@ -78,9 +80,11 @@ export function ConfirmButton(props: ConfirmProps): ReactNode {
   const action = useAction();
   return (
     <DialogTrigger onOpenChange={action.clear}>
-      <Button className="button" isDisabled={props.isDisabled ?? false}>
-        {props.label}
-      </Button>
+      {props.tooLate === undefined && (
+        <Button className="button" isDisabled={props.isDisabled ?? false}>
+          {props.label}
+        </Button>
+      )}
       {/* A call that has been sent cannot be cancelled. */}
       <Modal className="modal narrow" isDismissable={!action.isPending} isKeyboardDismissDisabled={action.isPending}>
         <Dialog role="alertdialog" className="stack">
@@ -96,25 +100,29 @@ function Confirmation({
   question,
   details,
   variant,
+  tooLate,
   work,
   action,
   close,
   children,
 }: ConfirmProps & { action: Action; close: () => void }): ReactNode {
+  const isPossible = tooLate === undefined;
   return (
     <>
-      <Heading slot="title">{question}</Heading>
-      {details}
-      <p>{children}</p>
+      <Heading slot="title">{isPossible ? question : `It is too late to ${label.toLowerCase()}`}</Heading>
+      {isPossible && details}
+      {isPossible ? <p>{children}</p> : <p role="alert">{tooLate}</p>}
       <div className="stack pinned">
         <Failure error={action.error} />
         <div className="row end">
           <Button slot="close" className="button" isDisabled={action.isPending}>
-            Cancel
+            {isPossible ? 'Cancel' : 'Close'}
           </Button>
-          <ActionButton action={action} variant={variant} work={() => work().then(close)}>
-            {label}
-          </ActionButton>
+          {isPossible && (
+            <ActionButton action={action} variant={variant} work={() => work().then(close)}>
+              {label}
+            </ActionButton>
+          )}
         </div>
       </div>
     </>

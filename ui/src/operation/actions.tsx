@@ -18,16 +18,35 @@ export function AbortWarning({ operation: { abortWarning } }: { operation: Opera
   );
 }
 
-export function Actions({ operation, action, may }: { operation: Operation; action: Action; may: May }): ReactNode {
+interface ActionsProps {
+  readonly operation: Operation;
+  readonly action: Action;
+  readonly may: May;
+}
+
+export function Actions(props: ActionsProps): ReactNode {
+  const { operation, may } = props;
+  if (operation.state === 'Abandoning') return null;
+  return (
+    <>
+      <StateActions {...props} />
+      {!isUnstarted(operation) && may('DeleteOperation') && <Abort operation={operation} />}
+    </>
+  );
+}
+
+function isUnstarted({ state }: Operation): boolean {
+  return state === 'Queued' || state === 'Refused';
+}
+
+function StateActions({ operation, action, may }: ActionsProps): ReactNode {
   const target = refOf(operation);
-  const { state, abandonable, targets, caTargets, keyTargets } = operation;
-  const hasJoinSecrets = targets.length > caTargets.length + keyTargets.length;
+  const { state } = operation;
   const remove = () => api.deleteOperation(target);
   async function report(format: 'html' | 'json'): Promise<void> {
     download(`${target.name}-report.${format}`, (await api.getReport(target))[format]);
   }
-  if (state === 'Abandoning') return null;
-  if (state === 'Queued' || state === 'Refused') {
+  if (isUnstarted(operation)) {
     return (
       may('DeleteOperation') && (
         <ConfirmButton label="Delete" variant="destructive" question="Delete this operation?" work={remove}>
@@ -57,34 +76,38 @@ export function Actions({ operation, action, may }: { operation: Operation; acti
       </>
     );
   }
+  return state === 'Paused' || state === 'Stopped'
+    ? may('ContinueOperation') && (
+        <ActionButton action={action} work={() => api.continueOperation(target)} variant="primary">
+          <Icon name="play" />
+          Resume
+        </ActionButton>
+      )
+    : may('PauseOperation') && (
+        <ActionButton action={action} work={() => api.pauseOperation(target)}>
+          <Icon name="pause" />
+          Pause
+        </ActionButton>
+      );
+}
+
+/** It stays mounted past the point of no return, so that its open dialog can say what has happened. */
+function Abort({ operation }: { operation: Operation }): ReactNode {
+  const { state, abandonable, targets, caTargets, keyTargets } = operation;
+  const hasJoinSecrets = targets.length > caTargets.length + keyTargets.length;
+  const passed = `Meanwhile, the rotation has passed its point of no return${state === 'Completed' ? ', and has completed' : ', so it must be finished'}.`;
   return (
-    <>
-      {state === 'Paused' || state === 'Stopped'
-        ? may('ContinueOperation') && (
-            <ActionButton action={action} work={() => api.continueOperation(target)} variant="primary">
-              <Icon name="play" />
-              Resume
-            </ActionButton>
-          )
-        : may('PauseOperation') && (
-            <ActionButton action={action} work={() => api.pauseOperation(target)}>
-              <Icon name="pause" />
-              Pause
-            </ActionButton>
-          )}
-      {abandonable && may('DeleteOperation') && (
-        <ConfirmButton
-          label="Abort"
-          variant="destructive"
-          question="Abort this rotation?"
-          details={<AbortWarning operation={operation} />}
-          work={remove}
-        >
-          The cluster keeps its current CAs and keys, and the new ones are discarded.
-          {hasJoinSecrets && ' The join secrets are still replaced.'}
-          {operation.compromised && ' The leaked CAs and keys then still work.'}
-        </ConfirmButton>
-      )}
-    </>
+    <ConfirmButton
+      label="Abort"
+      variant="destructive"
+      question="Abort this rotation?"
+      details={<AbortWarning operation={operation} />}
+      tooLate={abandonable && state !== 'Completed' ? undefined : passed}
+      work={() => api.deleteOperation(refOf(operation))}
+    >
+      The cluster keeps its current CAs and keys, and the new ones are discarded.
+      {hasJoinSecrets && ' The join secrets are still replaced.'}
+      {operation.compromised && ' The leaked CAs and keys then still work.'}
+    </ConfirmButton>
   );
 }

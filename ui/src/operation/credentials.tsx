@@ -10,6 +10,7 @@ import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { download } from '../download.ts';
 import { isFinalAfterHandoff } from '../targets.ts';
+import { awaitedWorkloads } from './awaited.tsx';
 import { OperationLink } from './notices.tsx';
 import { Steps } from './steps.tsx';
 
@@ -47,13 +48,17 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
   const [issued, setIssued] = useState<GetCredentialsResponse>();
   const [saved, markSaved] = useDownloads(operation);
   const action = useAction();
-  const { stepsBeforeSwitch: steps, workloads } = operation;
+  const { stepsBeforeSwitch, workloads } = operation;
+  // Once the workloads block the rotation, their steps are at the top of the page.
+  const isHeld = awaitedWorkloads(operation).length > 0;
+  const steps = stepsBeforeSwitch.filter(({ workloadCount }) => !isHeld || workloadCount === 0);
   const target = refOf(operation);
   const stage = operation.stages.find(({ name }) => name === 'AwaitingCredentials');
   const handoff = operation.handoffComplete ? 'done' : stage?.state;
   const isLeftToAdmin = may('GetCredentials') === false;
   async function save(file: (typeof FILES)[number]): Promise<void> {
-    const credentials = issued ?? (await api.getCredentials(target));
+    // Earlier files may be dead: a hidden tab does not see a later rotation.
+    const credentials = await api.getCredentials(target);
     setIssued(credentials);
     download(file, credentials[file]);
     markSaved(file);

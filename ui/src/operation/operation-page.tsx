@@ -14,6 +14,7 @@ import { ClusterApprovals } from '../policies/approval.tsx';
 import { clusterPath } from '../routes.ts';
 import { hasHandoff } from '../targets.ts';
 import { Actions } from './actions.tsx';
+import { Awaited, awaitedWorkloads } from './awaited.tsx';
 import { Clients } from './clients.tsx';
 import { Credentials } from './credentials.tsx';
 import { History } from './history.tsx';
@@ -87,18 +88,38 @@ function subtitleOf({ state, targets, compromised, createdAt, completedAt, reque
   ].join(' · ');
 }
 
+/** A running operation has one of these reasons only between the user's answer and the engine's next step. */
+const ANSWERED = ['AwaitingCredentials', 'PausedByUser', 'WaitingApproval'];
+
+function titleOf({ state, reason }: Operation): string {
+  return state === 'Running' && ANSWERED.includes(reason) ? 'Continuing' : reasonTitle(reason, state === 'Blocked');
+}
+
 /** What the operation is doing or waiting for, with the advice. */
 function Standing({ operation }: { operation: Operation }): ReactNode {
-  const { state, reason, message, advice, remedies } = operation;
+  const { state, reason, message, advice } = operation;
   // The card for the hand-off has its steps, unless a node is down.
   const isNodeDown = reason === 'AwaitingCredentials' && operation.late;
   const look: Look = isNodeDown ? { tone: 'danger' } : operation.late ? { tone: 'warning' } : lookOf(state);
   const isAdvised = state !== 'Completed' && (reason !== 'AwaitingCredentials' || isNodeDown) && advice !== '';
   return (
-    <Notice {...look} title={isNodeDown ? 'A node is down' : reasonTitle(reason, state === 'Blocked')}>
+    <Notice {...look} title={isNodeDown ? 'A node is down' : titleOf(operation)}>
       <p>{message}</p>
-      {isAdvised && (remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>)}
+      {isAdvised && <Advice operation={operation} />}
     </Notice>
+  );
+}
+
+function Advice({ operation }: { operation: Operation }): ReactNode {
+  const { state, reason, advice, remedies } = operation;
+  if (awaitedWorkloads(operation).length > 0) return <Awaited operation={operation} />;
+  return (
+    <>
+      {state === 'Blocked' && reason === 'AwaitingExport' && (
+        <p>The previous key stays in use meanwhile. The rotation continues by itself after an export.</p>
+      )}
+      {remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>}
+    </>
   );
 }
 
@@ -107,7 +128,8 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
   const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
   // While the operation runs, its nodes come first.
   const isOwnersTurn = isHandoff || state === 'Completed';
-  const shown = isHandoff ? operation.stepsBeforeSwitch.flatMap(shownWorkloads) : [];
+  const awaited = awaitedWorkloads(operation).map(({ name }) => name);
+  const shown = isHandoff && awaited.length === 0 ? operation.stepsBeforeSwitch.flatMap(shownWorkloads) : awaited;
   const hasCredentials = hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning';
   // The key discards credentials that were issued before a stage or a later rotation changed the CAs.
   const credentials = <Credentials key={`${stage} ${operation.newerHandoff}`} operation={operation} may={may} />;
@@ -121,7 +143,9 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
         )}
       </div>
       <Notices operation={operation} />
-      {reason === 'WaitingApproval' && <ClusterApprovals namespace={operation.namespace} cluster={operation.cluster} />}
+      {reason === 'WaitingApproval' && state !== 'Running' && (
+        <ClusterApprovals namespace={operation.namespace} cluster={operation.cluster} />
+      )}
       <Stepper operation={operation} />
       {(isHandoff || (hasCredentials && result)) && credentials}
       {result && <NextSteps result={result} operation={operation} />}

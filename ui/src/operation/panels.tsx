@@ -28,6 +28,9 @@ export function Stepper({ operation }: { operation: Operation }): ReactNode {
             )}
           </span>
           <strong>{words(name)}</strong>
+          {name === 'AwaitingCredentials' && operation.handoffComplete && (
+            <small className="muted">Hand-off complete</small>
+          )}
           {pointOfNoReturn && (
             <small className="muted">
               <Icon name="lock" />

@@ -1,4 +1,4 @@
-import { type ReactNode, useCallback } from 'react';
+import { type ReactNode, useCallback, useState } from 'react';
 import type { PendingApproval } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
 import { usePoll } from '../api/hooks.ts';
@@ -11,6 +11,16 @@ import { dateTime } from '../format.ts';
 export function Approval({ target, approval }: { target: ClusterRef; approval: PendingApproval }): ReactNode {
   const { name, revision, message, approvesAt, refusal, force } = approval;
   const mayApprove = usePermissions(target, name)('ApproveKeyRevision');
+  // The policy's status asks for the approval until the controller has seen it.
+  const [approved, setApproved] = useState<number>();
+  if (approved === revision && refusal === '')
+    return (
+      <div role="status">
+        <Notice tone="success" title={`Key revision ${revision} is approved`}>
+          <p>The controller continues the rotation in a moment.</p>
+        </Notice>
+      </div>
+    );
   return (
     <Notice tone="warning" icon="clock" title={`Key revision ${revision} is waiting for approval`}>
       <p className="sentence">{message}</p>
@@ -28,7 +38,7 @@ export function Approval({ target, approval }: { target: ClusterRef; approval: P
           label="Approve"
           variant="primary"
           question={`Approve key revision ${revision}?`}
-          work={() => api.approveKeyRevision({ ...target, name, revision })}
+          work={() => api.approveKeyRevision({ ...target, name, revision }).then(() => setApproved(revision))}
         >
           The cluster will start to encrypt with this key. The Standby must be prepared, or it cannot read the new data.
         </ConfirmButton>

@@ -5,7 +5,7 @@ import { usePoll } from '../api/hooks.ts';
 import { Empty, Figures, Page } from '../components/layout.tsx';
 import { LoadedList, useNamespace } from '../components/namespace-field.tsx';
 import { Paged } from '../components/paged.tsx';
-import { PolicyCard } from './policy-card.tsx';
+import { needsAttention, PolicyCard } from './policy-card.tsx';
 
 export function PoliciesPage(): ReactNode {
   const [namespace, field] = useNamespace(true);
@@ -20,10 +20,6 @@ export function PoliciesPage(): ReactNode {
       </LoadedList>
     </Page>
   );
-}
-
-function needsAttention({ problem, clusters }: Policy): boolean {
-  return problem !== '' || clusters.some(({ pendingApproval }) => pendingApproval !== undefined);
 }
 
 function Policies({ namespace, policies }: { namespace: string; policies: readonly Policy[] }): ReactNode {

@@ -87,7 +87,12 @@ export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
   );
 }
 
-function PolicyBadges({ policy: { activationPolicy, suspended, observed, problem } }: { policy: Policy }): ReactNode {
+export function needsAttention({ problem, clusters }: Policy): boolean {
+  return problem !== '' || clusters.some(({ pendingApproval }) => pendingApproval !== undefined);
+}
+
+function PolicyBadges({ policy }: { policy: Policy }): ReactNode {
+  const { activationPolicy, suspended, observed, problem } = policy;
   return (
     <div className="row">
       {activationPolicy !== '' && (
@@ -101,8 +106,8 @@ function PolicyBadges({ policy: { activationPolicy, suspended, observed, problem
         </Badge>
       )}
       {!observed && <Badge tone="neutral">Not checked yet</Badge>}
-      {problem !== '' && <Badge tone="danger">Needs attention</Badge>}
-      {observed && !suspended && problem === '' && <Badge tone="success">Scheduled</Badge>}
+      {needsAttention(policy) && <Badge tone={problem === '' ? 'warning' : 'danger'}>Needs attention</Badge>}
+      {observed && !suspended && !needsAttention(policy) && <Badge tone="success">Scheduled</Badge>}
     </div>
   );
 }
@@ -119,6 +124,7 @@ function Fact({ name, value }: { name: string; value: string }): ReactNode {
 function ClusterRow({ namespace, cluster }: { namespace: string; cluster: PolicyCluster }): ReactNode {
   const { name, state, reason, message, operation, pair, pendingApproval } = cluster;
   const target = { namespace, cluster: name };
+  const [last, next] = [cluster.lastRunAt, cluster.nextRunAt].map((time) => dateTime(time) || '–');
   // The notices above already explain an invalid policy and a pending approval.
   const isExplained = state === 'UpToDate' || reason === 'InvalidPolicy' || pendingApproval !== undefined;
   return (
@@ -134,9 +140,11 @@ function ClusterRow({ namespace, cluster }: { namespace: string; cluster: Policy
         </div>
         {!isExplained && <p className="muted">{message}</p>}
         {pair && <Revision pair={pair} />}
+        <p className="muted instead-of-wide">Last rotation: {last}</p>
+        <p className="muted instead-of-wide">Next rotation: {next}</p>
       </td>
-      <td className="wide">{dateTime(cluster.lastRunAt) || '–'}</td>
-      <td className="wide">{dateTime(cluster.nextRunAt) || '–'}</td>
+      <td className="wide">{last}</td>
+      <td className="wide">{next}</td>
     </tr>
   );
 }

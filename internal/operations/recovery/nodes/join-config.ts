@@ -6,9 +6,12 @@ import {
   NodesChangedError,
   renderImportedConfig,
   renderJoinConfig,
+  renderStrandedConfig,
 } from '../../../engine/join-config.ts';
 import type { ClusterStore } from '../../../store/index.ts';
+import { readStrandedRotation, type StrandedRotation } from '../../../store/stranded-rotation.ts';
 import { OperationError } from '../../error.ts';
+import { anyEndpointAnswers } from '../../export/recovery.ts';
 import { findOperation, operationUnderWay } from '../../operations.ts';
 import { auditRequest } from './audit.ts';
 
@@ -29,12 +32,24 @@ export async function joinConfig(
   ports: JoinPorts,
   name: string | undefined,
   usual: UsualConfig,
-): Promise<JoinConfig & { readonly operation: TalosOperation | undefined }> {
+): Promise<JoinConfig & { readonly operation: TalosOperation | undefined; readonly stranded?: StrandedRotation }> {
   const { store } = ports;
   try {
+    const stranded = name === undefined ? await readStrandedRotation(store) : undefined;
+    if (stranded !== undefined && !(await anyEndpointAnswers(ports)))
+      return {
+        ...(await renderStrandedConfig(store, stranded, usual.text, usual.path)),
+        operation: undefined,
+        stranded,
+      };
     const isImported = name === undefined && (await store.readState()).lost !== undefined;
     if (isImported && !hasStarted(await operationUnderWay(store)))
       return { ...(await renderImportedConfig(store, usual.text, usual.path)), operation: undefined };
+    if (stranded !== undefined) {
+      const advice =
+        'A control plane answers, so resume the rotation first. For the command, run ichor cluster status.';
+      throw new OperationError('refused', 'a rotation is unfinished, and no operation is resuming it', advice);
+    }
     const operation = await findOperation(store, name);
     return { ...(await forOperation(ports, operation, usual)), operation };
   } catch (error) {

@@ -27,19 +27,25 @@ const RESYNC_MS = 120_000;
 
 export type ManagementCluster = Awaited<ReturnType<typeof startManagement>>;
 
-/** An empty management cluster with the real controller. Writes its kubeconfig to `home`. */
-export async function startManagement({ time, world, connect, story }: Witness, home: string) {
+/**
+ * An empty management cluster with the real controller. Writes its kubeconfig to `home`. With `isOwn`, it stands for
+ * the cluster `prod` itself, although that one's etcd does not hold its objects.
+ */
+export async function startManagement({ time, world, connect, story }: Witness, home: string, isOwn = false) {
   const api = createManagementApi(world.clock, CLUSTER.namespace);
   const client = clientOf(api);
   const server = await serveManagement(api, { context: 'management', namespace: 'default' });
   mkdirSync(join(home, '.kube'), { recursive: true });
-  writeFileSync(join(home, '.kube', 'config'), server.kubeconfig, { mode: 0o600 });
+  // The CLI recognises the cluster by its CA.
+  const trusting = (given: string): string => btoa(atob(given) + world.bundle.kubernetes.certificate.pem);
+  const kubeconfig = isOwn ? server.kubeconfig.replace(/(?<=authority-data: )\S+/, trusting) : server.kubeconfig;
+  writeFileSync(join(home, '.kube', 'config'), kubeconfig, { mode: 0o600 });
   const management: Management = {
     client,
     namespace: CLUSTER.namespace,
     context: 'management',
     followRotation() {},
-    isOwnBundle: () => false,
+    isOwnBundle: (key) => isOwn && key.endsWith(`/${CLUSTER.name}`),
     [Symbol.dispose]() {},
   };
   for (const [number, bundle] of Object.entries(OWN_BUNDLES)) {

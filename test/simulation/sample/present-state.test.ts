@@ -1,0 +1,130 @@
+import { describe, expect, it } from 'vitest';
+import { readFinishedAbort } from '../../../internal/operations/finished-abort.ts';
+import { leave } from '../../../internal/simulator/topology.ts';
+import { powerOff, powerOn } from '../../../internal/simulator/transitions.ts';
+import { CLUSTER } from '../journeys/controller/management.ts';
+import { exited } from './cli-cluster.ts';
+import { aManagedCluster } from './managed-cluster.ts';
+import { aTroubledCluster } from './troubled-cluster.ts';
+
+const POWER_ON = /^Power on cp2.* gone for good, remove its etcd member .* ichor operation retire-node .*--node cp2/;
+
+describe('a control plane that is powered off', () => {
+  it.each(['runs', 'waits for approval', 'aborts'])(
+    'is the next step while a rotation %s, and can be retired as advised',
+    async (doing) => {
+      const { world, management, operations, until, ichor, call } = await aManagedCluster(0, 3);
+      const status = async () => (await operations.get('keys'))?.status;
+      const keyRotation = { targets: ['etcd-encryption'], awaitApproval: true };
+      await operations.create('keys', {
+        spec: { clusterRef: { name: CLUSTER.name }, type: 'key-rotation', keyRotation },
+      });
+      while (!(await status())?.keyRotation?.applied.length) await management.wait(2_000);
+      if (doing !== 'runs') await until('keys', 'WaitingApproval');
+      powerOff(world, world.find('cp2'), undefined);
+      if (doing === 'aborts') await operations.delete('keys');
+      await management.wait(45_000);
+      await call('getCluster', {});
+      await management.wait(45_000);
+
+      expect((await status()).phase).not.toBe('Paused');
+      expect(JSON.parse((await ichor('cluster status -o json')).stdout).next.description).toMatch(POWER_ON);
+      expect((await call('getOperation', { name: 'keys' })).operation.remedies[0].description).toMatch(POWER_ON);
+
+      exited(await ichor('operation retire-node --node cp2 --yes'));
+      await management.wait(60_000);
+      expect(world.planes().flatMap(({ node }) => node ?? [])).toHaveLength(2);
+    },
+  );
+
+  it('is advised to leave etcd too if no operation runs', async () => {
+    const { world, ichor, sleep } = await aTroubledCluster(3, 0);
+    powerOff(world, world.find('cp2'), undefined);
+    await sleep(60_000);
+
+    expect(JSON.parse((await ichor('cluster status -o json')).stdout).next.description).toMatch(/etcd remove-member/);
+  });
+});
+
+describe("the controller's reading of an idle cluster", () => {
+  it('stays recent while its page is open, and not for a list', async () => {
+    const { world, management } = await aManagedCluster(1);
+    const { fleet, wait } = management;
+    await wait(5_000);
+    const cluster = await fleet.open({ namespace: CLUSTER.namespace, cluster: CLUSTER.name });
+    const { checkedAt } = await cluster.overview();
+    async function watch(read: () => Promise<unknown>, seconds: number): Promise<void> {
+      for (let second = 0; second < seconds; second += 1) await Promise.all([read(), wait(1_000)]);
+    }
+
+    await watch(() => fleet.list(''), 45);
+    expect((await cluster.overview()).checkedAt).toBe(checkedAt);
+
+    await watch(cluster.nodes, 2);
+    powerOff(world, world.find('w1'), undefined);
+    await watch(cluster.nodes, 30);
+    expect((await cluster.nodes()).map(({ unreachable }) => unreachable)).toEqual([false, true]);
+  });
+
+  it('is repeated before a policy starts', async () => {
+    const { world, management, policy } = await aManagedCluster(1);
+    const { api, wait } = management;
+    await wait(5_000);
+    powerOff(world, world.find('w1'), undefined);
+    await policy({ talosToken: { interval: '30s' } });
+    await wait(100_000);
+
+    expect(api.all('talosoperations')).toEqual([]);
+    expect(api.all('rotationpolicies')[0].status.clusters[0].reason).toBe('ClusterNotReady');
+
+    powerOn(world, world.find('w1'));
+    await wait(120_000);
+    expect(api.all('talosoperations')).not.toEqual([]);
+  });
+});
+
+describe("an old operation's page", () => {
+  it('lists the nodes that it rotated, although one has left since', async () => {
+    const { world, management, rotate, until, call } = await aManagedCluster(1);
+    await rotate('token', { targets: ['bootstrap-token'] });
+    await until('token', 'Completed');
+    leave(world, world.find('w1'), 'reset', 1_000);
+    await management.wait(200_000);
+
+    expect((await call('getCluster', {})).nodes.map(({ name }) => name)).toEqual(['cp1']);
+    const { operation } = await call('getOperation', { name: 'token' });
+    expect(operation.nodes.map(({ name, cells }) => `${name} ${cells[0]}`)).toEqual(['cp1 done', 'w1 done']);
+  });
+
+  it('says that it was aborted, although the controller had not taken it yet', async () => {
+    const { management, operations, call } = await aManagedCluster();
+    const { operation } = await call('createOperation', { targets: ['talos'] });
+    await call('deleteOperation', {});
+
+    expect(await operations.list()).toEqual([]);
+    expect(await readFinishedAbort(management.store, operation.name)).toMatchObject({
+      message: 'admin deleted the operation before it had changed anything',
+      discarded: [],
+      steps: [],
+    });
+  });
+
+  it('warns of a leak only if it was known to that operation', async () => {
+    const { management, operations, rotate, until } = await aManagedCluster();
+    for (const [name, compromised] of [
+      ['ordinary', false],
+      ['response', true],
+      ['second-response', true],
+    ] as const) {
+      await rotate(name, { targets: ['talos'], compromised });
+      await until(name, 'AwaitingCredentials');
+      await operations.delete(name);
+      await until(name, undefined);
+    }
+    const leaked = async (name: string) => (await readFinishedAbort(management.store, name)).leaked;
+
+    expect(await leaked('ordinary')).toEqual([]);
+    expect(await leaked('response')).toContain('talos');
+    expect(await leaked('second-response')).toContain('talos');
+  });
+});
