@@ -23,6 +23,7 @@ export const RELEASES = [
   '9b27621d',
   'e077bdcd',
   'a96cfd8b',
+  '88ad189d',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

@@ -56,6 +56,7 @@ const COMMANDS_SINCE = {
   '9b27621d': ['operation list lab'],
   e077bdcd: [],
   a96cfd8b: [],
+  '88ad189d': [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */
@@ -77,11 +78,17 @@ export const missingFrom = (now: string[], before: string[]) =>
  */
 const BY_DEFAULT_POLICY = /\.(operation\.spec\.restartWorkloads|plan\.workloads\[\]\.step): string$/;
 
-/** The fields of an earlier answer to a request that the current answer lacks, other than by the new default. */
-export const lostFields = (request: string, now: unknown, before: unknown) =>
-  missingFrom(fieldsOf(now), fieldsOf(before)).filter(
-    (field) => !(/^cluster rotate(?!.* --restart-)|^(CA|key) plan$/.test(request) && BY_DEFAULT_POLICY.test(field)),
+/** The advice to resume, which up to 0.14.0 was also in the answer to a resume if the engine had recorded the pause. */
+const ADVICE_OF_PAUSE = /^\.operation\.(advice|remedies\[\])/;
+
+/** The fields of an earlier answer to a request that the current answer lacks, other than on purpose. */
+export function lostFields(request: string, now, before: unknown) {
+  const hasNoPolicy = /^cluster rotate(?!.* --restart-)|^(CA|key) plan$/.test(request);
+  const endsPause = request === 'ContinueOperation' && now.operation.reason === 'PausedByUser';
+  return missingFrom(fieldsOf(now), fieldsOf(before)).filter(
+    (field) => !(hasNoPolicy && BY_DEFAULT_POLICY.test(field)) && !(endsPause && ADVICE_OF_PAUSE.test(field)),
   );
+}
 
 /** Runs the commands of a release and of all earlier ones with both programs, and compares the answers. */
 export function sameAnswers(commit: (typeof RELEASES)[number], released: () => string): void {
@@ -94,7 +101,8 @@ export function sameAnswers(commit: (typeof RELEASES)[number], released: () => s
     const differences = [];
     const commands = RELEASES.slice(0, RELEASES.indexOf(commit) + 1).flatMap((each) => COMMANDS_SINCE[each]);
     for (const command of commands) {
-      const [line, code = 0, earlierCode = code] = [command].flat();
+      const [line, code = 0, oldCode = code] = [command].flat();
+      const earlierCode = RELEASES.indexOf(commit) <= RELEASES.indexOf('a96cfd8b') ? oldCode : code;
       const [before, now] = await Promise.all([theirs.ask(released(), line), ours.ask(CURRENT, line)]);
       if (before.code !== earlierCode || now.code !== code)
         differences.push(`${line}: exit codes ${before.code} and ${now.code}: ${before.stderr}${now.stderr}`);

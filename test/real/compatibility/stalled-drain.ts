@@ -22,6 +22,7 @@ const STALLING: Readonly<Record<string, { readonly edit?: SourceEdit; readonly o
   '9b27621d': { options: ['--drain-timeout', '5s'] },
   e077bdcd: { options: ['--drain-timeout', '5s'] },
   a96cfd8b: { options: ['--drain-timeout', '5s'] },
+  '88ad189d': { options: ['--drain-timeout', '5s'] },
 };
 
 /** Lets a PodDisruptionBudget stall a drain of the release, if it stores a stall. */

@@ -69,7 +69,10 @@ export function storedOutcomes(released: () => string): void {
   it.concurrent('keeps the outcomes that an older release stored, and their alarm', async () => {
     await using lab = await aLab();
     await bindWebRole(lab);
-    const rotated = await lab.ask(released(), 'cluster rotate --only kubernetes --yes --follow --settle 1s');
+    const rotated = await lab.ask(
+      released(),
+      'cluster rotate --only kubernetes --restart-policy system --yes --follow --settle 1s',
+    );
     expect(rotated.code, rotated.stderr).toBe(0);
     const file = join(lab.directory, 'operations', `${rotated.json.operation.metadata.name}.yaml`);
     const operation = parse(readFileSync(file, 'utf8'));
