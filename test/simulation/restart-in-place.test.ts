@@ -125,6 +125,23 @@ describe('a restart in place', () => {
     expect([(await desk.status()).reason, leader.stops], desk.story.join('\n')).toEqual(['RestartingWorkloads', []]);
   });
 
+  // A known limit: without a readiness probe, a pod is ready until its first crash.
+  it.each([
+    ['StatefulSet', undefined],
+    ['Deployment', undefined],
+    ['Deployment', 'leader'],
+  ])('stops the second pod before the first crashes, if it has no probe (%s, %s)', async (kind, readiness) => {
+    const desk = await aDesk('1+0', [{ ...PAIR, kind, readiness }]);
+    Object.assign(desk.apps[0].spec, { past: 'crash-loop' });
+    desk.site.onStop = (pod) => Object.assign(pod, { isBroken: true });
+
+    const { code, text } = await desk.rotate(DEFAULT_CA);
+    const check = await desk.check();
+
+    expect([code, desk.fates(), check.code], text).toEqual([0, [ONCE, ONCE], 12]);
+    expect(check.rows.find(({ owner }) => owner === `apps/${kind}/alder`).reason).toContain('CrashLoopBackOff');
+  });
+
   it('leaves the other replica alone while a node is off, and continues when it is back', async () => {
     const desk = await aDesk('1+1', [{ ...PAIR, placement: 'apart' }]);
     const { site } = desk;
