@@ -1,15 +1,14 @@
 import { expect, it } from 'vitest';
-import { anApp, aScenario, KEY, POLL } from './builders.ts';
+import { CSI_PLUGIN, clusterWith, KEY, POLL } from './builders.ts';
 import { run } from './run.ts';
 
 const LEFT = { kind: 'StatefulSet', strategy: 'OnDelete', past: 'young' } as const;
-const PLUGIN = { kind: 'DaemonSet', isCsiPlugin: true, past: 'young' } as const;
+const PLUGIN = { ...CSI_PLUGIN, past: 'young' } as const;
 const CACHING = { containers: [[{ ...POLL, every: 30, token: 'never' }]] } as const;
 
 /** A new service-account key under the applications alder and birch. */
-async function rotate(alder, birch?, more = {}) {
-  const apps = [anApp(alder), ...(birch ? [anApp({ ...birch, name: 'birch' })] : [])];
-  const { result, story } = await run({ ...aScenario('1+0', KEY, {}, more), apps });
+async function rotate(...apps) {
+  const { result, story } = await run(clusterWith('1+0', apps, { flags: KEY }));
   return { ...result, lines: (pattern: RegExp) => story.filter((line) => pattern.test(line)).join('\n') };
 }
 
