@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { buildSettings } from '../support/user-settings.ts';
 import type { Part } from './parts.ts';
-import { editsFor, GO_ENV, type TalosVariant } from './talos-source.ts';
+import { editsFor, GO_DEBUG_EDIT, GO_ENV, type TalosVariant } from './talos-source.ts';
 
 /** The linker flags of a program, with its pinned version filled in. */
 export function ldflagsOf(root: string, part: Part): string {
@@ -41,7 +41,8 @@ export function partKey(root: string, part: Part, goVersion: string): string {
 export function talosSourceKey(root: string, module: string, variant?: TalosVariant): string {
   const pins = join(root, module);
   const changes = variant ? [...variant.folders.map(hashTree), JSON.stringify(variant.edits)] : [];
-  return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)), ...changes);
+  const edits = JSON.stringify([...editsFor(module), GO_DEBUG_EDIT]);
+  return hash(hashTree(pins), hashTree(`${pins}-source`), edits, ...changes);
 }
 
 /** Caches the Go version of each folder. It does not change during a run, and querying it is the slowest step. */

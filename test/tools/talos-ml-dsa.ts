@@ -7,12 +7,6 @@ const FILES = join(import.meta.dirname, 'talos-ml-dsa');
 
 const EDITS: readonly Edit[] = [
   {
-    file: 'go-debug/debug_on_124.go',
-    old: ' && !go1.27',
-    new: '',
-    why: 'Without this file, the module does not compile with Go 1.27.',
-  },
-  {
     file: 'crypto/x509/keypair.go',
     old: 'case x509.PureEd25519:',
     new: `case x509.MLDSA44, x509.MLDSA65, x509.MLDSA87:
@@ -30,17 +24,15 @@ switch caCrt.PublicKey.(type) {`,
 ];
 
 /**
- * The variant that restarts etcd, built with a Go that has ML-DSA, and able to issue certificates from such a Talos CA.
+ * The variant that restarts etcd, made able to issue certificates from such a Talos CA.
  * It reads the CA's key under the label `PRIVATE KEY` only. The released 1.15 may differ.
  */
 export const ML_DSA: TalosVariant = {
   name: 'ml-dsa',
-  toolchain: 'go1.27.3',
   folders: [...ETCD_RESTART.folders, FILES],
   edits: [...ETCD_RESTART.edits, ...EDITS],
   async change(source) {
     await ETCD_RESTART.change(source);
-    await replaceWithCopy(source, 'github.com/siderolabs/go-debug', 'go-debug');
     await replaceWithCopy(source, 'github.com/siderolabs/crypto', 'crypto');
     await copyFile(join(FILES, 'mldsa.go'), join(source, 'crypto/x509/mldsa.go'));
   },

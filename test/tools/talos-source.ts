@@ -13,8 +13,6 @@ export interface Edit {
 /** Further changes to Talos, for a build of its own. */
 export interface TalosVariant {
   readonly name: string;
-  /** The Go version to build with, instead of the installed one. Go fetches it as a module. */
-  readonly toolchain?: string;
   /** The folders of the Go files that `change` adds. */
   readonly folders: readonly string[];
   /** Applied after `change`, with paths relative to the folder in which Talos is built. */
@@ -50,6 +48,14 @@ export const EDITS: readonly Edit[] = [
   },
 ];
 
+/** An edit of go-debug, a module that Talos requires. */
+export const GO_DEBUG_EDIT: Edit = {
+  file: 'go-debug/debug_on_124.go',
+  old: ' && !go1.27',
+  new: '',
+  why: 'Without this file, the module does not compile with Go 1.27.',
+};
+
 /** The edits for the Talos version that the folder `pins` selects. Talos 1.13 has no boot ID controller to edit. */
 export function editsFor(pins: string): readonly Edit[] {
   return EDITS.filter(({ file }) => !(pins.endsWith('1.13') && file.endsWith('boot_id.go')));
@@ -64,6 +70,8 @@ export async function copyTalosSource(folder: string, out: string, variant?: Tal
   await cp(join(folder, '../talos/ethtool'), join(out, 'ethtool'), { recursive: true });
   await copyModule(`${folder}-source`, 'github.com/siderolabs/talos', join(out, 'talos'));
   for (const edit of editsFor(folder)) await applyEdit(join(out, 'talos'), edit);
+  await replaceWithCopy(out, 'github.com/siderolabs/go-debug', 'go-debug');
+  await applyEdit(out, GO_DEBUG_EDIT);
   await variant?.change(out);
   for (const edit of variant?.edits ?? []) await applyEdit(out, edit);
 }

@@ -84,7 +84,7 @@ function fromSource(part: Part): Supply | { reason: string } {
   if (goVersion === undefined) {
     return { reason: `install Go to build it (see ${part.module}/go.mod), or name its directory in ICHOR_TOOLS` };
   }
-  const artefact = { name: `tools/${part.name}`, key: partKey(ROOT, part, part.variant?.toolchain ?? goVersion) };
+  const artefact = { name: `tools/${part.name}`, key: partKey(ROOT, part, goVersion) };
   return {
     path: join(artefactPath(cacheDirectory(), artefact), part.name),
     async obtain(say) {
@@ -121,7 +121,7 @@ async function goBuild(part: Part, folder: string, out: string): Promise<void> {
   const flags = ['-trimpath', '-ldflags', ldflagsOf(ROOT, part), '-tags', part.tags ?? ''];
   const result = await run('go', ['build', ...QUICK_BUILD.flags, ...flags, '-o', join(out, part.name), part.package], {
     cwd: folder,
-    env: { ...GO_ENV, ...QUICK_BUILD.env, ...(part.variant?.toolchain && { GOTOOLCHAIN: part.variant.toolchain }) },
+    env: { ...GO_ENV, ...QUICK_BUILD.env },
     timeoutMs: 3_600_000,
   });
   if (result.code !== 0) throw new Error(`go build ${part.package} in ${part.module}: ${tail(result.stderr)}`);

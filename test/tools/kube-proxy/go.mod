@@ -1,6 +1,9 @@
 module ichor/tools/kube-proxy
 
-go 1.26.0
+go 1.27.0
+
+// The pinned programs were released with the defaults of Go 1.26.
+godebug default=go1.26
 
 require k8s.io/kubernetes v1.37.2
 

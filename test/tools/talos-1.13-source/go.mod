@@ -1,5 +1,5 @@
 module ichor/tools/talos-source
 
-go 1.26.0
+go 1.27.0
 
 require github.com/siderolabs/talos v1.13.9

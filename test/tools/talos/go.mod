@@ -1,6 +1,9 @@
 module ichor/tools/talos
 
-go 1.26.5
+go 1.27.0
+
+// The pinned programs were released with the defaults of Go 1.26.
+godebug default=go1.26
 
 require (
 	github.com/containerd/containerd/v2 v2.3.5
