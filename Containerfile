@@ -1,5 +1,5 @@
 # `npm run image` builds the same content without a container engine.
-ARG BUILDER=node:24-bookworm-slim
+ARG BUILDER=node:26-bookworm-slim
 
 FROM ${BUILDER} AS build
 WORKDIR /src

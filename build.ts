@@ -55,7 +55,7 @@ const { metafile } = await build({
   minify: true,
   keepNames: true,
   platform: 'node',
-  target: 'node24',
+  target: 'node26',
   format: 'esm',
   // @peculiar/x509 is loaded lazily through named exports, which only its ES module build provides.
   mainFields: ['module', 'main'],

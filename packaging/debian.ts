@@ -3,7 +3,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** The Debian packages in the image: a shell for evacuation hooks, the libraries of Node.js, and their licences. */
-export const PACKAGES = ['dash', 'libc6', 'libgcc-s1', 'libstdc++6', 'gcc-12-base'];
+export const PACKAGES = ['dash', 'libatomic1', 'libc6', 'libgcc-s1', 'libstdc++6', 'gcc-12-base'];
 
 /** A package that is part of the image. */
 export interface DebianPackage {

@@ -22,9 +22,9 @@ if (ownNode) {
   // `npm run` puts npm's Node.js first on the PATH, where a bare name would find it.
   env.PATH = env.PATH?.replaceAll(/[^:]*\/node_modules\/\.bin:/g, '');
   const version = spawnSync(ownNode, ['--version'], { env, encoding: 'utf8' }).stdout?.trim() ?? '';
-  if (!(Number.parseInt(version.slice(1), 10) >= 24)) {
+  if (!(Number.parseInt(version.slice(1), 10) >= 26)) {
     fail(
-      `ICHOR_NODE must name Node.js 24 or newer, but ${ownNode} ${version === '' ? 'does not run' : `is ${version}`}`,
+      `ICHOR_NODE must name Node.js 26 or newer, but ${ownNode} ${version === '' ? 'does not run' : `is ${version}`}`,
     );
   }
   process.exit(spawnSync(ownNode, process.argv.slice(1), { env, stdio: 'inherit' }).status ?? 1);

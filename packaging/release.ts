@@ -85,7 +85,7 @@ if (home !== undefined && !/^https:\/\/[^\s#?]+$/.test(home)) {
   fail("--home must be the URL of Ichor's repository, such as https://example.com/you/ichor");
 }
 if (!(await readFile('/etc/os-release', 'utf8').catch(() => '')).includes('VERSION_CODENAME=bookworm')) {
-  fail('the image takes its libraries from the apt sources of Debian 12. Run this there, or in node:24-bookworm');
+  fail('the image takes its libraries from the apt sources of Debian 12. Run this there, or in node:26-bookworm');
 }
 const chart = parseDocument(await readFile('charts/ichor/Chart.yaml', 'utf8'));
 if (chart.get('version') !== manifest.version || chart.get('appVersion') !== manifest.version) {

@@ -16,7 +16,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci --ignore-scripts
       # The libraries that the build bundles are dev dependencies.
       - name: Check for known vulnerabilities

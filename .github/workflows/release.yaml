@@ -29,7 +29,7 @@ jobs:
 
   build:
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
+    container: node:26-bookworm
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v4

@@ -15,16 +15,16 @@ function versionAfter(pretend: string) {
 
 describe('starting the `ichor` command', () => {
   it('exits on a Node.js that is too old, and prints the required version', () => {
-    const { status, stdout, stderr } = ichorOn('20.20.2');
+    const { status, stdout, stderr } = ichorOn('24.24.0');
 
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toBe(
-      `error: ichor needs Node 24; this is 20.20.2 (${process.execPath})\nRun the ichor command (bin/ichor in a checkout), which brings its own Node.js, or upgrade Node.js.\n`,
+      `error: ichor needs Node 26; this is 24.24.0 (${process.execPath})\nRun the ichor command (bin/ichor in a checkout), which brings its own Node.js, or upgrade Node.js.\n`,
     );
   });
 
   it('exits on Windows, and tells the user to use WSL', () => {
-    const { status, stdout, stderr } = ichorOn('24.0.0', 'win32');
+    const { status, stdout, stderr } = ichorOn('26.0.0', 'win32');
 
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toContain('Install it in WSL');
@@ -38,7 +38,7 @@ describe('starting the `ichor` command', () => {
     expect([status, stderr]).toEqual([0, '']);
   });
 
-  it.each(['24.0.0', '26.1.0'])('succeeds on a supported Node.js version (%s)', (version) => {
+  it.each(['26.0.0', '28.1.0'])('succeeds on a supported Node.js version (%s)', (version) => {
     const { status, stdout } = ichorOn(version);
 
     expect(status).toBe(0);

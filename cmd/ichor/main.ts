@@ -1,5 +1,5 @@
 /** The oldest Node.js that runs Ichor. An older one may start and then fail in the middle of a rotation. */
-const NEEDED = 24;
+const NEEDED = 26;
 
 function unsupportedHost(): string | undefined {
   if (process.platform === 'win32')

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HOUR, PolicyWorld, START } from '../../test/builders/policy.ts';
 
@@ -366,7 +366,7 @@ describe('a policy for several clusters', () => {
     expect(world.step(2 * HOUR)).toEqual(['create b']);
   });
 
-  it('respects maxParallel, keeps the canary first and eventually rotates every cluster, even if the controller crashes', () => {
+  it('respects maxParallel, keeps the canary first and eventually rotates every cluster, even if the controller crashes', async () => {
     const steps = fc.array(fc.record({ crash: fc.boolean(), finishes: fc.subarray(names) }), {
       minLength: 120,
       maxLength: 120,
@@ -394,7 +394,7 @@ describe('a policy for several clusters', () => {
       }
       expect(Math.min(...revisions())).toBeGreaterThan(1);
     });
-    fc.assert(property, { seed: 1, numRuns: 10 });
+    await fc.assert(property, { seed: 1, numRuns: 10 });
   });
 });
 

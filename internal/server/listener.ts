@@ -17,8 +17,7 @@ export interface TlsFiles {
 
 /** Without TLS the server listens on loopback only. Port 0 picks a free port. */
 export type ListenAddress =
-  | { readonly port: number }
-  | { readonly port: number; readonly host: string | undefined; readonly tls: TlsFiles };
+  { readonly port: number } | { readonly port: number; readonly host: string | undefined; readonly tls: TlsFiles };
 
 export interface Listener extends AsyncDisposable {
   readonly port: number;

@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Spool } from './spool.ts';
 
-it('a Spool buffer reads back any range of its bytes, whether they are in memory or overflowed to disk', () => {
+it('a Spool buffer reads back any range of its bytes, whether they are in memory or overflowed to disk', async () => {
   const chunks = fc.array(fc.uint8Array({ maxLength: 100, size: 'max' }));
   const property = fc.property(chunks, fc.nat(), fc.nat(), (parts, a, b) => {
     const all = Buffer.concat(parts);
@@ -16,5 +16,5 @@ it('a Spool buffer reads back any range of its bytes, whether they are in memory
     expect(() => spool.read(offset, all.length + 1)).toThrow(RangeError);
     spool.close();
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

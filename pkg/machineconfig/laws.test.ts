@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { aCa } from '../../test/builders/certificates.ts';
 import {
@@ -76,10 +76,10 @@ describe('properties of rendering a machine config', () => {
     });
   }
 
-  function check(
+  async function check(
     law: (config: string, given: Omit<Case, 'targets'> & { readonly changes: readonly Change[] }) => void,
-  ): void {
-    fc.assert(
+  ): Promise<void> {
+    await fc.assert(
       fc.property(cases(), ({ targets, ...given }) => {
         const chosen = targets.flatMap((target) => changes.filter((change) => change.target === target));
         law(aMachineConfig({ ...given.options, material: before }), { ...given, changes: chosen });
@@ -88,16 +88,16 @@ describe('properties of rendering a machine config', () => {
     );
   }
 
-  it('rendering a stage twice changes nothing the second time, and gives back the same string', () => {
-    check((config, { changes, stage }) => {
+  it('rendering a stage twice changes nothing the second time, and gives back the same string', async () => {
+    await check((config, { changes, stage }) => {
       const once = renderStage(config, changes, stage, TALOS);
 
       expect(renderStage(once, changes, stage, TALOS)).toBe(once);
     });
   });
 
-  it('after rendering, every target is at the requested stage and has no drift', () => {
-    check((config, { options, changes, stage }) => {
+  it('after rendering, every target is at the requested stage and has no drift', async () => {
+    await check((config, { options, changes, stage }) => {
       const rendered = renderStage(config, changes, stage, TALOS);
 
       for (const change of changes) {
@@ -108,8 +108,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('rendering targets one at a time, in any order, equals rendering them together', () => {
-    check((config, { changes, stage }) => {
+  it('rendering targets one at a time, in any order, equals rendering them together', async () => {
+    await check((config, { changes, stage }) => {
       const together = renderStage(config, changes, stage, TALOS);
 
       const oneByOne = changes.reduce((text, change) => renderStage(text, [change], stage, TALOS), config);
@@ -118,8 +118,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('a target that is not rotated is unchanged', () => {
-    check((config, { changes, stage }) => {
+  it('a target that is not rotated is unchanged', async () => {
+    await check((config, { changes, stage }) => {
       const others = (view: MachineConfigView) => {
         const rotated = new Set(changes.map(({ target }) => target));
         return Object.entries(byTarget(view)).filter(([target]) => !rotated.has(target as Change['target']));
@@ -131,8 +131,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('rendering every stage in turn equals rendering the last (Dropping) directly, byte for byte', () => {
-    check((config, { options, changes }) => {
+  it('rendering every stage in turn equals rendering the last (Dropping) directly, byte for byte', async () => {
+    await check((config, { options, changes }) => {
       const keepsItsShape = (change: Change) => options.shape === 'typed' || !MOVING.has(change.target);
       const staying = changes.filter(keepsItsShape);
 
@@ -142,8 +142,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('rendering the last stage (Dropping) equals a config generated from the new secrets, byte for byte', () => {
-    check((config, { options, changes }) => {
+  it('rendering the last stage (Dropping) equals a config generated from the new secrets, byte for byte', async () => {
+    await check((config, { options, changes }) => {
       const staying = changes.filter(
         ({ target }) => target !== 'etcd-encryption' && (options.shape === 'typed' || !MOVING.has(target)),
       );
@@ -157,8 +157,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('rendering a stage gives the same secrets, whichever stage the input config is at', () => {
-    check((config, { options, changes, stage }) => {
+  it('rendering a stage gives the same secrets, whichever stage the input config is at', async () => {
+    await check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       const direct = renderStage(config, staying, stage, TALOS);
 
@@ -169,8 +169,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('rolling back from Accepting or Issuing restores the original config, byte for byte', () => {
-    check((config, { options, changes, stage }) => {
+  it('rolling back from Accepting or Issuing restores the original config, byte for byte', async () => {
+    await check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       if (stage === 'Dropping') return;
       const undo = staying.map((change) => ({ ...change, old: change.new, new: change.old }) as Change);
@@ -183,8 +183,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('no trusted certificate or key is removed before the Dropping stage', () => {
-    check((config, { changes }) => {
+  it('no trusted certificate or key is removed before the Dropping stage', async () => {
+    await check((config, { changes }) => {
       let known = trusted(readMachineConfig(config));
       let text = config;
       for (const stage of ['Accepting', 'Issuing'] as const) {
@@ -196,8 +196,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('a rendered worker config never contains a CA key', () => {
-    check((config, { options, changes, stage }) => {
+  it('a rendered worker config never contains a CA key', async () => {
+    await check((config, { options, changes, stage }) => {
       const rendered = options.role === 'worker' ? renderStage(config, changes, stage, TALOS) : '';
 
       for (const { old, new: next } of changes) {
@@ -209,8 +209,8 @@ describe('properties of rendering a machine config', () => {
     });
   });
 
-  it('unrelated lines keep their content, order and line endings', () => {
-    check((config, { options, changes, stage }) => {
+  it('unrelated lines keep their content, order and line endings', async () => {
+    await check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       const rendered = renderStage(config, staying, stage, TALOS);
       const kept = config.split(/\r?\n/).filter((line) => NOT_OURS.test(line));

@@ -63,7 +63,7 @@ export function requireMlDsa(algorithm: KeyAlgorithm, where?: string): void {
   const { node, openssl } = process.versions;
   throw new PkiError(
     'unsupported',
-    `the key is ${algorithm}, and this Node.js (${node}, with OpenSSL ${openssl}) has no ML-DSA. Use the Node.js that is installed with Ichor, or set ICHOR_NODE to a current Node.js 24 with OpenSSL 3.5 or later`,
+    `the key is ${algorithm}, and this Node.js (${node}, with OpenSSL ${openssl}) has no ML-DSA. Use the Node.js that is installed with Ichor, or set ICHOR_NODE to a current Node.js 26 with OpenSSL 3.5 or later`,
     { where },
   );
 }

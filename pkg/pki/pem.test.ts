@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parsePem, scanPem, writePemBlock } from './pem.ts';
 
@@ -161,12 +161,12 @@ describe('writing PEM', () => {
     );
   });
 
-  it('round-trips any sequence of blocks', () => {
+  it('round-trips any sequence of blocks', async () => {
     const anyBlock = fc.record({
       label: fc.constantFrom('CERTIFICATE', 'PRIVATE KEY', 'ED25519 PRIVATE KEY'),
       bytes: fc.uint8Array({ minLength: 1, maxLength: 300 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyBlock), (blocks) => {
         const text = blocks.map(({ label, bytes }) => writePemBlock(label, bytes)).join('');
         const read = parsePem(text);

@@ -100,7 +100,7 @@ export async function generatePrivateKey(algorithm: KeyAlgorithm): Promise<KeyOb
   if (isMlDsa(algorithm)) requireMlDsa(algorithm);
   const { type, ...options } = KEY_TYPES[algorithm].node;
   // Node.js has one overload for each type, and none for their union.
-  return (await generate(type as 'ed25519', options)).privateKey;
+  return (await generate(type as 'rsa', options as { modulusLength: number })).privateKey;
 }
 
 /** The algorithm of a private key. */

@@ -5,13 +5,7 @@ import { EXTENDED_KEY_USAGES, readX509, type X509Fields } from './x509-fields.ts
 
 /** Why a leaf is not trusted. */
 export type VerifyReason =
-  | 'no-roots'
-  | 'unknown-issuer'
-  | 'bad-signature'
-  | 'issuer-not-a-ca'
-  | 'expired'
-  | 'not-yet-valid'
-  | 'wrong-usage';
+  'no-roots' | 'unknown-issuer' | 'bad-signature' | 'issuer-not-a-ca' | 'expired' | 'not-yet-valid' | 'wrong-usage';
 
 /** The result of verifying one leaf certificate. */
 export type VerifyResult =

@@ -86,13 +86,13 @@ describe('choosing a Node.js with ICHOR_NODE', () => {
   );
 
   it('builds no image with a Node.js that is too old', async () => {
-    await using folder = await folderOf({ node: '#!/bin/sh\necho v22.1.0' });
+    await using folder = await folderOf({ node: '#!/bin/sh\necho v24.24.0' });
     chmodSync(join(folder.path, 'node'), 0o755);
     const env = { ICHOR_NODE: join(folder.path, 'node') };
 
     const { code, stderr } = await run(process.execPath, ['packaging/image.ts'], { cwd: ROOT, env });
 
     expect(code).toBe(2);
-    expect(stderr).toContain(process.platform === 'linux' ? 'is v22.1.0' : 'needs Linux');
+    expect(stderr).toContain(process.platform === 'linux' ? 'is v24.24.0' : 'needs Linux');
   });
 });

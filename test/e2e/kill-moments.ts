@@ -5,8 +5,7 @@ import { type IchorProcess, readAudit, startIchor, untilAudit } from './ichor-pr
 
 /** A point in a rotation that is visible from outside: an audit entry, or the presence of a file in the directory. */
 export type Moment =
-  | { readonly entry: Partial<Pick<AuditEntry, 'effect' | 'phase' | 'stage' | 'machine'>> }
-  | { readonly file: RegExp };
+  { readonly entry: Partial<Pick<AuditEntry, 'effect' | 'phase' | 'stage' | 'machine'>> } | { readonly file: RegExp };
 
 /** Describes a point in the rotation, for use in messages. */
 export function momentText(moment: Moment): string {

@@ -13,7 +13,7 @@ export async function buildPatched(patch: Patch, entry: string, outfile: string)
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     format: 'esm',
     mainFields: ['module', 'main'],
     keepNames: true,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { adviceFor, REASONS } from '../../../api/v1alpha1/index.ts';
 import { aCliEnvironment } from '../../../test/builders/cli.ts';
@@ -25,13 +25,13 @@ describe('wrapped prose', () => {
     expect([first.startsWith(`${lead}word`), second.startsWith(`${indent}word`)]).toEqual([true, true]);
   });
 
-  it('loses no word and splits no word, at any terminal width', () => {
+  it('loses no word and splits no word, at any terminal width', async () => {
     const word = fc.oneof(
       fc.stringMatching(/^[a-z./=-]{1,24}[.,:]?$/),
       fc.constantFrom('ichor', 'kubectl', '--dir', 'Run:', "node's", 'and', '-', ' '),
     );
     const text = fc.array(word, { maxLength: 60, size: 'max' }).map((all) => all.join(' '));
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.integer({ min: 40, max: 130 }), (given, columns) => {
         const wrapped = wrap(given, columns);
 

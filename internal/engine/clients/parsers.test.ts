@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { anApidLine, anAuditLine, inChunks, T0 } from '../../../test/builders/logs.ts';
 import { parseApidLine } from './apid-line.ts';
@@ -14,7 +14,7 @@ async function linesOf(text: string, bytes: number) {
 describe('splitting a log stream into lines', () => {
   it('yields the same lines however the stream is chunked, and holds back an unfinished last line', async () => {
     const line = fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll('\n', ''));
-    const property = fc.asyncProperty(fc.array(line), fc.integer({ min: 1, max: 20 }), async (lines, bytes) => {
+    const property = fc.property(fc.array(line), fc.integer({ min: 1, max: 20 }), async (lines, bytes) => {
       const found = await linesOf(`${lines.map((each) => `${each}\n`).join('')}rest`, bytes);
       expect(found.map(([text]) => text)).toEqual(lines);
     });
@@ -81,12 +81,12 @@ describe('parsing a Kubernetes audit log event', () => {
     expect(parseAuditEvent(`\ufeff${anAuditLine().trim()}\r`)?.user).toBe('admin');
   });
 
-  it('never throws for fields of the wrong type', () => {
+  it('never throws for fields of the wrong type', async () => {
     const event = JSON.parse(anAuditLine());
     const property = fc.property(fc.constantFrom(...Object.keys(event)), fc.jsonValue(), (field, value) => {
       expect(parseAuditEvent(JSON.stringify({ ...event, [field]: value }))?.user ?? '').toMatch(/^\P{C}*$/u);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
     for (const line of ['null', '{}', '{"kind":}', '2026-03-01 AUDIT: id="1"'])
       expect(parseAuditEvent(line)).toBeUndefined();
   });

@@ -1,4 +1,4 @@
-import { type Http2Session, performServerHandshake } from 'node:http2';
+import { performServerHandshake, type ServerHttp2Session } from 'node:http2';
 import { isIP } from 'node:net';
 import { joinAddress } from '../../../pkg/net/index.ts';
 import { logApidCall } from '../request-logs.ts';
@@ -28,12 +28,11 @@ const STREAMS = new Set([
 
 /** Serves HTTP/2 to a client that passed the TLS handshake, until the connection closes. */
 export function serveApid(apid: Apid, { socket, certificate }: TlsClient): void {
-  const session: Http2Session = performServerHandshake(socket);
+  const session: ServerHttp2Session = performServerHandshake(socket);
   const roles = certificate === undefined ? [] : rolesOf(certificate);
   const peer = joinAddress({ host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 });
   session.on('error', () => undefined);
   session.on('stream', (stream, headers) => {
-    if (!('respond' in stream)) return;
     void serveCall(stream, headers, (call, request, reply) => logged(apid, { call, request, reply, roles }, peer));
   });
 }

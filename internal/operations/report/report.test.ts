@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeProtectedHeader, FlattenedSign } from 'jose';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
@@ -222,7 +222,7 @@ describe.each(['json', 'html'] as const)('the signature of a %s report', (format
       fc.nat(bytes.length - 1),
       fc.nat(8).map((back) => bytes.length - 1 - back),
     );
-    const property = fc.asyncProperty(position, async (at) => {
+    const property = fc.property(position, async (at) => {
       for (const changed of [
         bytes.with(at, (bytes[at] ?? 0) + 1),
         bytes.toSpliced(at + 1, 0, 32),

@@ -9,15 +9,7 @@ import { isUnderWay } from '../operations.ts';
  * `Refused` mean that the controller has not started it.
  */
 export type OperationState =
-  | 'Queued'
-  | 'Refused'
-  | 'Running'
-  | 'ActionRequired'
-  | 'Blocked'
-  | 'Paused'
-  | 'Stopped'
-  | 'Abandoning'
-  | 'Completed';
+  'Queued' | 'Refused' | 'Running' | 'ActionRequired' | 'Blocked' | 'Paused' | 'Stopped' | 'Abandoning' | 'Completed';
 
 /** Why no process runs an operation, and how to resume it. */
 export interface Stop {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CA_STAGES,
@@ -195,9 +195,11 @@ const options: fc.Arbitrary<ObservationOptions> = situation.map(
 const observation = options.map(anObservation);
 
 /** One large sample of observations and their decisions, shared by all properties. The seed makes it repeatable. */
-const SEEN = fc
-  .sample(observation, { numRuns: 6000, seed: 20261105 })
-  .map((each) => ({ each, decision: decide(each), context: contextOf(each) }));
+const SEEN = (await fc.sample(observation, { numRuns: 6000, seed: 20261105 })).map((each) => ({
+  each,
+  decision: decide(each),
+  context: contextOf(each),
+}));
 
 type Seen = (typeof SEEN)[number];
 
@@ -278,8 +280,8 @@ describe('for randomly generated cluster states during a CA rotation', () => {
     });
   });
 
-  it('deciding the next step twice gives the same result and does not modify the input', () => {
-    fc.assert(
+  it('deciding the next step twice gives the same result and does not modify the input', async () => {
+    await fc.assert(
       fc.property(observation, (each) => {
         const before = JSON.stringify(each);
         expect(decide(structuredClone(each))).toEqual(decide(each));
@@ -424,8 +426,8 @@ describe('for randomly generated cluster states during a CA rotation', () => {
 });
 
 describe('the progress of a node is monotonic', () => {
-  it('a node that has reached a stage also counts as having reached every earlier stage', () => {
-    fc.assert(
+  it('a node that has reached a stage also counts as having reached every earlier stage', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...STANDS), targets, fc.constantFrom('cp1', 'w1'), (stands, names, which) => {
         const behind = (['Accepting', 'Issuing', 'Dropping'] as const).map((stage) =>
           ask(stage, names, stands, which, isBehind),
@@ -435,8 +437,8 @@ describe('the progress of a node is monotonic', () => {
     );
   });
 
-  it('a node that is verified for a stage is verified for every earlier one', () => {
-    fc.assert(
+  it('a node that is verified for a stage is verified for every earlier one', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...STANDS), targets, fc.constantFrom('cp1', 'w1'), (stands, names, which) => {
         for (const stage of ['Accepting', 'Issuing', 'Dropping'] as const) {
           if (STANDS.indexOf(stands) < STANDS.indexOf(stage)) continue;

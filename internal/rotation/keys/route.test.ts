@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { KeyRotationSpec, LOCAL_PROVIDERS } from '../../../api/v1alpha1/index.ts';
 import { type Cipher, cipherLabel, type EncryptionLayout, IDENTITY } from '../../../pkg/machineconfig/index.ts';
@@ -130,7 +130,7 @@ describe('planRoute, which plans the encryption config of each step,', () => {
     expect(() => planRoute(before, spec, NEW)).toThrow(message);
   });
 
-  it('lets each step read what the adjacent steps write, and removes keys only in removal steps', () => {
+  it('lets each step read what the adjacent steps write, and removes keys only in removal steps', async () => {
     const befores = fc.shuffledSubarray<Cipher>([OLD, key('b', 2), key('key1', 3, 'aescbc'), KMS, IDENTITY], {
       minLength: 1,
     });
@@ -158,7 +158,7 @@ describe('planRoute, which plans the encryption config of each step,', () => {
         });
       },
     );
-    fc.assert(property, { seed: 17, numRuns: 200 });
+    await fc.assert(property, { seed: 17, numRuns: 200 });
   });
 });
 

@@ -15,8 +15,7 @@ export interface Selection {
 
 /** A selection, or the error reply for an invalid selector. */
 export type SelectionResult =
-  | { readonly ok: true; readonly selection: Selection }
-  | { readonly ok: false; readonly reply: ApiReply };
+  { readonly ok: true; readonly selection: Selection } | { readonly ok: false; readonly reply: ApiReply };
 
 /** Reads `fieldSelector` and `labelSelector` of a request for a resource, in one namespace or in all. */
 export function selectionOf(

@@ -3,12 +3,7 @@ import { errorCode } from './failure.ts';
 
 /** Why a certificate was refused, by whichever side. */
 export type TrustReason =
-  | 'unknown-authority'
-  | 'expired'
-  | 'not-yet-valid'
-  | 'wrong-name'
-  | 'no-certificate'
-  | 'not-accepted';
+  'unknown-authority' | 'expired' | 'not-yet-valid' | 'wrong-name' | 'no-certificate' | 'not-accepted';
 
 /**
  * The TLS alerts with which a server rejects our certificate, as OpenSSL names them. Go sends unknown_ca for an

@@ -217,14 +217,7 @@ export interface App {
 }
 
 export type StopCause =
-  | 'eviction'
-  | 'deletion'
-  | 'rollout'
-  | 'reboot'
-  | 'owner'
-  | 'power loss'
-  | 'preemption'
-  | 'restart in place';
+  'eviction' | 'deletion' | 'rollout' | 'reboot' | 'owner' | 'power loss' | 'preemption' | 'restart in place';
 
 export interface RoomSpec {
   /** How many GiB the applications' namespace may request. */
