@@ -30,9 +30,10 @@ export function connect({ ca, cert, key, proxy }: TrafficCredentials) {
   };
   return {
     agentOf(server: string): Agent {
-      const found = agents.get(server) ?? new Agent({ keepAlive: true, ca, cert, key, maxFreeSockets: 8, ...route });
-      agents.set(server, found);
-      return found;
+      return agents.getOrInsertComputed(
+        server,
+        () => new Agent({ keepAlive: true, ca, cert, key, maxFreeSockets: 8, ...route }),
+      );
     },
     close,
     /** Closes the connections after a delay, so that requests in flight can finish. */

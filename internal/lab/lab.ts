@@ -241,8 +241,10 @@ function follow(lab: LabWorld, servers: Map<SimMachine, readonly Served[]>): voi
     for (const each of served) void each.close();
   }
   for (const machine of machines) {
-    const served = servers.get(machine) ?? [serveTalos(lab, machine), serveKubernetes(lab, machine)];
-    servers.set(machine, served);
+    const served = servers.getOrInsertComputed(machine, () => [
+      serveTalos(lab, machine),
+      serveKubernetes(lab, machine),
+    ]);
     for (const each of served) each.sync();
   }
   // Tell watch clients what the simulation has changed.

@@ -83,8 +83,7 @@ let sequence = 0;
 
 /** Logs a call in apid's ring buffer, which is lost when the node reboots. */
 export function logApidCall(boot: object, { path, code, organizations, metadata }: LoggedCall, now: number): void {
-  const log = apidLogs.get(boot) ?? emptyFile();
-  apidLogs.set(boot, log);
+  const log = apidLogs.getOrInsertComputed(boot, emptyFile);
   // Talos timestamps have microseconds, which make each line unique. A counter supplies those digits here.
   sequence = (sequence + 1) % 1_000;
   const [day = '', clock] = new Date(now).toISOString().slice(0, -1).split('T');

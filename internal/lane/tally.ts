@@ -162,8 +162,7 @@ function createGaps() {
         since.delete(name);
         return;
       }
-      const begun = since.get(name) ?? at;
-      since.set(name, begun);
+      const begun = since.getOrInsert(name, at);
       longest.set(name, Math.max(longest.get(name) ?? 0, Math.round(at - begun)));
     },
     longest: (): Record<string, number> => Object.fromEntries(longest),

@@ -31,8 +31,7 @@ export function applyBootstrapManifest(world: World, machine: SimMachine): void 
   const token = machine.join.secrets.bootstrapToken;
   if (token === undefined || machine.plane === undefined) return;
   const name = bootstrapSecretName(token);
-  const inventory = inventories.get(world) ?? new Set();
-  inventories.set(world, inventory);
+  const inventory = inventories.getOrInsertComputed(world, () => new Set());
   if (talosHas(machine.version, 'manifestInventory') && inventory.has(name)) return;
   const { storage } = world.kubernetes;
   if (storage.find(SECRETS, NAMESPACE, name) === undefined) {
@@ -73,8 +72,7 @@ export function hasBootstrapSecret(world: World, token: string): boolean {
 /** The user of a bootstrap token at one API server; undefined if it refuses the token. */
 export function bootstrapUser(world: World, { plane }: SimMachine, token: string): ApiUser | undefined {
   if (plane === undefined) return undefined;
-  const cache = caches.get(plane.apiServer) ?? new Map<string, number>();
-  caches.set(plane.apiServer, cache);
+  const cache = caches.getOrInsertComputed(plane.apiServer, () => new Map<string, number>());
   const [key, now] = [`${plane.apiServer.instance} ${token}`, world.clock.monotonic()];
   if (now >= (cache.get(key) ?? Number.NEGATIVE_INFINITY)) {
     if (!hasBootstrapSecret(world, token)) return undefined;

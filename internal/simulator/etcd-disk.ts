@@ -39,8 +39,7 @@ function inUse({ liveBytes, history, revisionBytes }: EtcdDisk): number {
 
 /** Returns a member's database file with its size updated. The file grows only when its free pages are used up. */
 function fileOf(disk: EtcdDisk, { name }: SimMachine): { bytes: number; freed: EtcdEntry[] } {
-  const file = disk.files.get(name) ?? { bytes: 0, freed: [] };
-  disk.files.set(name, file);
+  const file = disk.files.getOrInsertComputed(name, () => ({ bytes: 0, freed: [] }));
   file.bytes = Math.max(file.bytes, inUse(disk));
   return file;
 }

@@ -40,9 +40,7 @@ const known = new WeakMap<BundleDocument, Promise<ExportContent>>();
 
 /** Reads a bundle with everything that is attached to it. Errors: `malformed`. */
 export function readExport(document: BundleDocument): Promise<ExportContent> {
-  const content = known.get(document) ?? contentOf(document);
-  known.set(document, content);
-  return content;
+  return known.getOrInsertComputed(document, () => contentOf(document));
 }
 
 /** Whether the export holds an unfinished rotation, which can be finished only in a cluster directory. */

@@ -81,8 +81,7 @@ export async function countEntries(
     const directory = directoryOf(key, prefix);
     visit?.(entry, directory, openedBy);
     const id = `${directory}:${stored.provider}:${stored.keyName}:${stored.kmsKeyId}:${openedBy && keys.indexOf(openedBy)}`;
-    const group = groups.get(id) ?? { directory, ...stored, count: 0, examples: [] };
-    groups.set(id, group);
+    const group = groups.getOrInsertComputed(id, () => ({ directory, ...stored, count: 0, examples: [] }));
     group.count += 1;
     bytes.set(directory, (bytes.get(directory) ?? 0) + value.length);
     if (group.examples.length < EXAMPLES) group.examples.push(key);

@@ -41,9 +41,9 @@ export function cipherLabel({ provider, name }: { readonly provider: string; rea
 /** SHA-256 of a key's bytes, or of a KMS plugin's endpoint. */
 export function cipherFingerprint(cipher: Cipher): string {
   if (!isLocalKey(cipher)) return hash('sha256', cipher.provider === 'kms' ? cipher.endpoint : '');
-  const found = fingerprints.get(cipher.secret) ?? hash('sha256', Buffer.from(cipher.secret.expose(), 'base64'));
-  fingerprints.set(cipher.secret, found);
-  return found;
+  return fingerprints.getOrInsertComputed(cipher.secret, () =>
+    hash('sha256', Buffer.from(cipher.secret.expose(), 'base64')),
+  );
 }
 
 // Caches fingerprints and digests, because a rotation keeps comparing each node's encryption rules with each step's.

@@ -10,9 +10,7 @@ const LIMIT = 10_000;
 export function createKeyCache<Fact extends string | boolean>(limit = LIMIT): (text: string, read: () => Fact) => Fact {
   const facts = new Map<Fingerprint, Fact>();
   return (text, read) => {
-    const digest = sha256(Buffer.from(text));
-    const fact = facts.get(digest) ?? read();
-    facts.set(digest, fact);
+    const fact = facts.getOrInsertComputed(sha256(Buffer.from(text)), read);
     const [oldest] = facts.keys();
     if (facts.size > limit && oldest !== undefined) facts.delete(oldest);
     return fact;

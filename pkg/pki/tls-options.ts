@@ -45,9 +45,7 @@ const TRUSTED_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b060105050
 const anchors = new WeakMap<Certificate, string>();
 
 function anchorOf(certificate: Certificate): string {
-  const anchor = anchors.get(certificate) ?? writeAnchor(certificate);
-  anchors.set(certificate, anchor);
-  return anchor;
+  return anchors.getOrInsertComputed(certificate, () => writeAnchor(certificate));
 }
 
 /**

@@ -25,8 +25,7 @@ function rememberingClient(client: KubeClient, isIdle: () => boolean): KubeClien
     async request<T>(request: KubeRequest): Promise<T> {
       if (request.method !== 'GET' || !isIdle()) return client.request<T>(request).finally(() => answers.clear());
       const key = JSON.stringify([request.path, request.query, request.reply]);
-      const answer = answers.get(key) ?? client.request(request);
-      answers.set(key, answer);
+      const answer = answers.getOrInsertComputed(key, () => client.request(request));
       try {
         return structuredClone(await answer) as T;
       } catch (error) {

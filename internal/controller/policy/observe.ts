@@ -150,9 +150,7 @@ async function operationsOf(
         (!blocksNothing(each) || (isLeakResponse(each) && each.status?.phase === 'Paused')),
     );
   return [...cached, ...(fresh ? [fresh] : [])].flatMap((resource) => {
-    const parsed = context.parsed.get(resource) ?? parseUnlessRejected(resource);
-    context.parsed.set(resource, parsed);
-    return parsed;
+    return context.parsed.getOrInsertComputed(resource, () => parseUnlessRejected(resource));
   });
 }
 

@@ -16,8 +16,9 @@ export function heldByNodes(session: Pick<Session, 'talos'>, machines: readonly 
     return scanCertificates(file.toString()).certificates.map(({ fingerprint }) => fingerprint);
   }
   return async (node, fingerprint) => {
-    const reading = held.get(node) ?? read(machines.find(({ name }) => name === node)).catch((): string[] => []);
-    held.set(node, reading);
+    const reading = held.getOrInsertComputed(node, () =>
+      read(machines.find(({ name }) => name === node)).catch((): string[] => []),
+    );
     return (await reading).includes(fingerprint);
   };
 }

@@ -120,7 +120,5 @@ function roomOf({ memory }: ObserveInput, { drainStartedAt }: CaRotationStatus):
 }
 
 function leadersOf({ memory, ports }: ObserveInput): LeaderWatch {
-  const watch = leaders.get(memory) ?? createLeaderWatch(ports.clock);
-  leaders.set(memory, watch);
-  return watch;
+  return leaders.getOrInsertComputed(memory, () => createLeaderWatch(ports.clock));
 }

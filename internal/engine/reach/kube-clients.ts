@@ -134,9 +134,7 @@ export class KubeClients {
 
   #server(address: string): KubeServer {
     const key = `${address} ${this.#with.network.access.kubernetesProxy}`;
-    const server = this.#servers.get(key) ?? new KubeServer(this.#with.clock);
-    this.#servers.set(key, server);
-    return server;
+    return this.#servers.getOrInsertComputed(key, () => new KubeServer(this.#with.clock));
   }
 
   #wayTo(machine: MachineRef): Way {

@@ -101,7 +101,5 @@ function namesInEtcd(
     return namesIn(census, key);
   };
   // A failed scan can be ignored, because the API servers are reported as not ready in any case.
-  const names = scanned.get(memory) ?? read().catch(() => []);
-  scanned.set(memory, names);
-  return names;
+  return scanned.getOrInsertComputed(memory, () => read().catch(() => []));
 }

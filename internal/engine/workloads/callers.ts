@@ -84,7 +84,10 @@ export class Callers {
 
   #addPoll({ polls }: Entry, { node = '', time, resource = '' }: Request): void {
     if (this.#period === undefined) return;
-    const { calledAt, calls } = ensure(polls, resource, () => ({ calledAt: new Map(), calls: new Set<number>() }));
+    const { calledAt, calls } = polls.getOrInsertComputed(resource, () => ({
+      calledAt: new Map(),
+      calls: new Set<number>(),
+    }));
     raise(calledAt, node, time);
     const second = time - (time % 1_000);
     if (!this.#isInPeriod(time) || calls.has(second)) return;
@@ -99,10 +102,10 @@ export class Callers {
   #entryOf({ user, pod = '', podUid, agent }: Request): Entry | undefined {
     if (!user.startsWith('system:serviceaccount:')) return undefined;
     const name = this.#size > CAPACITY ? '' : pod;
-    const pods = ensure(this.#programs, user, () => new Map<string, Map<string, Entry>>());
-    const programs = ensure(pods, name, () => new Map<string, Entry>());
+    const pods = this.#programs.getOrInsertComputed(user, () => new Map<string, Map<string, Entry>>());
+    const programs = pods.getOrInsertComputed(name, () => new Map<string, Entry>());
     if (name === '') return undefined;
-    return ensure(programs, `${podUid}\n${agent}`, () => {
+    return programs.getOrInsertComputed(`${podUid}\n${agent}`, () => {
       this.#size += SIZES.program;
       const times = { calledAt: new Map(), watchedAt: new Map(), polledAt: new Map() };
       return { podUid, agent, tokens: new Map(), polls: new Map(), watches: new Map(), ...times };
@@ -169,10 +172,4 @@ function sizeOf({ tokens, polls, watches }: Program): number {
 
 function raise(times: Map<string, number>, node: string, time: number): void {
   times.set(node, Math.max(time, times.get(node) ?? time));
-}
-
-function ensure<Value>(map: Map<string, Value>, key: string, create: () => Value): Value {
-  const value = map.get(key) ?? create();
-  map.set(key, value);
-  return value;
 }

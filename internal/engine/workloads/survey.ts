@@ -153,7 +153,5 @@ const surveys = new WeakMap<object, Survey>();
 
 /** The survey that every reader of a session shares. */
 export function surveyOf(session: Surveyed): Survey {
-  const survey = surveys.get(session) ?? new Survey(session);
-  surveys.set(session, survey);
-  return survey;
+  return surveys.getOrInsertComputed(session, () => new Survey(session));
 }

@@ -16,8 +16,7 @@ export class Uptime {
   readonly #seconds = new Map<string, Map<number, number>>();
 
   add({ node = '', time, endedAt, isWatch, user }: Request): void {
-    const seconds = this.#seconds.get(node) ?? new Map<number, number>();
-    this.#seconds.set(node, seconds);
+    const seconds = this.#seconds.getOrInsertComputed(node, () => new Map<number, number>());
     const loggedAt = endedAt ?? time;
     const [first, last] = [time - (time % 1_000), loggedAt - (loggedAt % 1_000)];
     if (!isWatch && !seconds.has(first)) seconds.set(first, 0);

@@ -48,9 +48,7 @@ const validators = new Map<ResourceDefinition, Validator>();
 
 /** The validator of a resource, compiled on first use. */
 export function validatorOf(definition: ResourceDefinition): Validator {
-  const validator = validators.get(definition) ?? compile(objectSchemaOf(definition));
-  validators.set(definition, validator);
-  return validator;
+  return validators.getOrInsertComputed(definition, () => compile(objectSchemaOf(definition)));
 }
 
 function compile({ properties = {}, ...generated }: Schema): Validator {

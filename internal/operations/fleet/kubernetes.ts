@@ -62,9 +62,7 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
 
   function operationsOf(cluster: ObjectName): TalosOperation[] {
     return operations.ofCluster(cluster).flatMap((resource) => {
-      const valid = parsed.get(resource) ?? parseIfValid(resource);
-      parsed.set(resource, valid);
-      return valid;
+      return parsed.getOrInsertComputed(resource, () => parseIfValid(resource));
     });
   }
 

@@ -142,9 +142,7 @@ export async function examinePods(
     const state = stateOf(pod, now);
     const mayLeave =
       state !== 'terminating' && ((state !== 'down' && !followsOwner(pod)) || productOf(pod).servesVolumes);
-    const verdict = verdicts.get(pod) ?? (mayLeave ? ask(pod) : Promise.resolve(NOT_ASKED));
-    verdicts.set(pod, verdict);
-    return verdict;
+    return verdicts.getOrInsertComputed(pod, () => (mayLeave ? ask(pod) : Promise.resolve(NOT_ASKED)));
   }
 
   function tiesIn(group: Members): TieReader {

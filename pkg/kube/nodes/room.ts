@@ -27,8 +27,9 @@ export function createRoomReader(client: KubeClient): RoomReader {
   async function readFree(node: NodeObject): Promise<Resources | undefined> {
     if (node.status?.allocatable === undefined) return undefined;
     const { name } = node.metadata;
-    const free = known.get(name) ?? podsOnNode(client, name).then((pods) => freeOn(node, pods), unpredictable);
-    known.set(name, free);
+    const free = known.getOrInsertComputed(name, () =>
+      podsOnNode(client, name).then((pods) => freeOn(node, pods), unpredictable),
+    );
     return await free;
   }
 
