@@ -106,20 +106,12 @@ describe('a kubeconfig', () => {
     expect(server.seen[0]?.headers.authorization).toBe('Bearer from-exec');
   });
 
-  it.each(['gcp', 'azure'])("can select its token from the output of the %s auth provider's command", async (name) => {
-    const answer = join(directory, `${name}.json`);
-    await writeFile(answer, JSON.stringify({ credential: { token: 'from-provider', expiry: '2999-01-01T00:00:00Z' } }));
-    const config = {
-      'cmd-path': 'cat',
-      'cmd-args': answer,
-      'token-key': '{.credential.token}',
-      'expiry-key': '{.credential.expiry}',
-    };
-    const text = aKubeconfig({ cluster: caData, user: { 'auth-provider': { name, config } } });
+  it.each(['gcp', 'azure'])('is refused with the %s auth provider, which the error names', async (name) => {
+    const text = aKubeconfig({ cluster: caData, user: { 'auth-provider': { name, config: { 'cmd-path': 'cat' } } } });
 
-    const { credentials } = await fromKubeconfig(text);
-
-    expect((await credentials.resolve()).token.expose()).toBe('from-provider');
+    await expect(async () => fromKubeconfig(text)).rejects.toThrow(
+      `user "admin" has the ${name} auth provider, which Kubernetes no longer supports; use an exec plugin`,
+    );
   });
 
   it('reports the user and the stderr of an exec plugin that fails', async () => {

@@ -186,6 +186,13 @@ function readCredentials(
   }
   if (user.as !== undefined)
     throw new KubeconfigError(where, `user "${userName}" impersonates "${user.as}"; impersonation is not supported`);
+  const provider = user['auth-provider']?.name;
+  if (provider === 'gcp' || provider === 'azure') {
+    throw new KubeconfigError(
+      where,
+      `user "${userName}" has the ${provider} auth provider, which Kubernetes no longer supports; use an exec plugin`,
+    );
+  }
   const elsewhere =
     user.exec ?? user['auth-provider'] ?? user.tokenFile ?? user['client-certificate'] ?? user['client-key'];
   if (elsewhere !== undefined) {
