@@ -50,7 +50,7 @@ export function sealedAlert(alert: AlertName, secret: Buffer, sent: Buffer): Buf
 /** Counts the records that are encrypted with this key. The records before them belong to the handshake. */
 function recordsUnder(key: Buffer, iv: Buffer, sent: Buffer): number {
   let sequence = 0;
-  for (let at = 0; at + HEADER_BYTES <= sent.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= sent.length;) {
     const header = sent.subarray(at, at + HEADER_BYTES);
     const body = sent.subarray(at + HEADER_BYTES, at + HEADER_BYTES + header.readUInt16BE(3));
     if (header[0] === APPLICATION_DATA && opens(key, nonceOf(iv, sequence), header, body)) sequence += 1;

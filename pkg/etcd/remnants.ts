@@ -93,7 +93,7 @@ function recordIn(bytes: Buffer): EtcdEntry | undefined {
   const reader = new BinaryReader(bytes.subarray(1));
   try {
     const key = reader.string();
-    for (let previous = 1; ; ) {
+    for (let previous = 1; ;) {
       const [field, type] = reader.tag();
       if (field === VALUE_FIELD && type === WireType.LengthDelimited) {
         const length = reader.uint32();

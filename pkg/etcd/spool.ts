@@ -25,7 +25,7 @@ export class Spool {
   }
 
   append(bytes: Uint8Array): void {
-    for (let offset = 0; offset < bytes.length; ) {
+    for (let offset = 0; offset < bytes.length;) {
       if (this.#buffered === this.#buffer.length) this.#flush();
       const part = bytes.subarray(offset, offset + this.#buffer.length - this.#buffered);
       this.#buffer.set(part, this.#buffered);

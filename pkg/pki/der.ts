@@ -16,7 +16,7 @@ export interface DerValue {
  */
 export function readDer(bytes: Uint8Array): readonly DerValue[] {
   const values: DerValue[] = [];
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const value = readOne(bytes, offset);
     values.push(value);
     offset += value.whole.length;

@@ -106,7 +106,7 @@ export async function untilAudit(
     over = true;
   };
   ichor.ended.then(end, end);
-  for (let size = -1; ; ) {
+  for (let size = -1; ;) {
     const ended = over;
     const now = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     // This loop runs 200 times a second, so it reads the file only when it has grown.

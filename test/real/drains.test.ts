@@ -73,7 +73,7 @@ describeReal('what Ichor reads before a reboot, on a real control plane', { tool
       ['cp3', 'cp1'],
     ]) {
       const status = {};
-      for (let step = ''; step !== 'reboot'; ) {
+      for (let step = ''; step !== 'reboot';) {
         const { kind, effect, mark } = await decideReboot(client, node, { status });
         Object.assign(status, mark, { drainTriedAt: undefined });
         step = effect?.kind ?? kind;

@@ -47,7 +47,7 @@ export function fill(lead: string, text: string, indent: string, columns: number
 function unitsOf(text: string): string[] {
   const words = wordsOf(text);
   const units: string[] = [];
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const isPair = /^(\(?--[\w-]+ [A-Z]{3,}|\d+ (s|min|h)\b)/.test(words.slice(at, at + 2).join(' '));
     const rest = words.slice(at, at + LONGEST_COMMAND);
     // Keep the options after "with" on one line, because users copy them: "Repeat the command with --exclude-node w1".

@@ -21,7 +21,7 @@ export function reflowFor(sink: TextSink, text: string): string {
 export function wrap(text: string, columns: number): string {
   const lines = text.split('\n');
   const wrapped: string[][] = [];
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const table = tableAt(lines, at);
     wrapped.push(table ? fitTable(table, columns) : wrapLine(lines[at] ?? '', columns));
     at += table?.lines.length ?? 1;

@@ -52,7 +52,7 @@ function varint(value: number): Buffer {
 /** Splits a unary Talos reply into its messages. They are all in protobuf field 1, and there is no other field. */
 function fieldsOf(reply: Buffer): Buffer[] {
   const found: Buffer[] = [];
-  for (let at = 0; at < reply.length; ) {
+  for (let at = 0; at < reply.length;) {
     if (reply[at] !== FIELD_1) throw new Error('a reply that is no list of messages cannot be told apart by machine');
     let length = 0;
     let shift = 0;

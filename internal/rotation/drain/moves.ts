@@ -122,7 +122,7 @@ export function movesMs(operation: TalosOperation, pods: readonly DrainedPod[]):
   for (const onNode of Map.groupBy(awaited, ({ node }) => node).values()) {
     const { moves = [], ...tied } = Object.groupBy(onNode, (pod) => wayOf(operation, pod));
     let batchesMs = 0;
-    for (let queue = moves.filter(isSingle); queue.length > 0; ) {
+    for (let queue = moves.filter(isSingle); queue.length > 0;) {
       const { batch, nextSize } = batchOf(queue, size);
       [queue, size] = [queue.filter((pod) => !batch.includes(pod)), nextSize];
       batchesMs += slowest(batch);

@@ -35,7 +35,7 @@ const files: string[] = [];
 async function addFile(): Promise<void> {
   const name = `kube-apiserver-${new Date().toISOString().slice(0, 23).replaceAll(':', '-')}.log`;
   await using file = await open(join(onHost, name), 'w');
-  for (let bytes = 0; bytes < FILE_BYTES; ) {
+  for (let bytes = 0; bytes < FILE_BYTES;) {
     const clients = Array.from({ length: CLIENTS }, (_, index) =>
       anAuditLine({ time: Date.now(), user: `bench-${index}`, id: `X509SHA256=${index}` }),
     );

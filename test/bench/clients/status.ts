@@ -52,7 +52,7 @@ async function addFile(index: number) {
     });
   const block = Buffer.from(lines.map((line, at) => `${line}\n${at % 2 ? ofPod(at) : ''}`).join(''));
   await using file = await open(root + path, 'w');
-  for (let bytes = 0; bytes < FILE_BYTES; )
+  for (let bytes = 0; bytes < FILE_BYTES;)
     bytes += (await file.write(block.subarray(0, block.indexOf('\n', FILE_BYTES - bytes) + 1 || undefined)))
       .bytesWritten;
   return { address, path };

@@ -39,7 +39,7 @@ export async function startLockstep(site: Site, client: KubeClient): Promise<Loc
 
   async function realView(expected: readonly string[]): Promise<string[]> {
     const deadline = performance.now() + PATIENCE_MS;
-    for (let didAgree = false; ; ) {
+    for (let didAgree = false; ;) {
       await twins.tend();
       const view = await viewOf(real, twins.nameOf);
       const agrees = isDeepStrictEqual(view, expected);

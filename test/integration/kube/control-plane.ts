@@ -319,7 +319,7 @@ async function startProcess(of: {
 
 async function untilReady(client: KubeClient, process: ManagedProcess): Promise<void> {
   const endsAt = performance.now() + 90_000;
-  for (let last = 'it has not answered'; performance.now() < endsAt; ) {
+  for (let last = 'it has not answered'; performance.now() < endsAt;) {
     if (process.child.exitCode !== null) break;
     try {
       const health = await readApiServerHealth(client, { fresh: true, deadlineMs: 10_000 });
