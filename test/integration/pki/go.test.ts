@@ -88,7 +88,8 @@ describeReal('the same certificates and keys in Go and in Ichor', { tools: ['pki
     const broken = await askGo(BROKEN);
 
     expect(working.filter(({ ca }) => ca !== '').map(({ name, ca }) => `${name}: ${ca}`)).toEqual([]);
-    expect(broken.filter(({ ca }) => ca === '').map(({ name }) => name)).toEqual([]);
+    // Go 1.27 takes a value of any type in a name. Nodes run programs built with older Go, so Ichor must refuse it.
+    expect(broken.filter(({ ca }) => ca === '').map(({ name }) => name)).toEqual(['a UniversalString']);
   });
 
   it.each([
