@@ -114,7 +114,11 @@ describeReal('the release artefacts', { tools: RIG_TOOLS, programs: ['helm'], ro
     await output('helm', `install ichor ${chart} ${where} --create-namespace --wait`.split(' '));
     await ichor(`cluster register release --dir ${directory.path} ${where} --yes`);
     const managed = `release ${where} --credentials-dir ${directory.path}`;
-    await ichor(`cluster rotate ${managed} --only talos,talos-token,etcd-encryption --yes --follow`);
+    const rotate = `cluster rotate ${managed} --only talos,talos-token,etcd-encryption --yes`;
+    // In its own cluster, the controller uses the new encryption key only once an export holds it.
+    await expect(ichor(rotate)).rejects.toThrow('exit code 5');
+    await ichor(`cluster bundle-export ${managed} --to hand-off.yaml`);
+    await ichor(`${rotate} --follow`);
     await ichor(`cluster bundle-export ${managed} --to new.yaml`);
 
     await directory.handBack();
