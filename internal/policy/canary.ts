@@ -82,6 +82,8 @@ export function canaryTurn(
   if (change !== undefined) return change.kind;
   if (followers.some(({ tracked, due }) => due.some((each) => isAhead(observation, canary.tracked, tracked, each))))
     return undefined;
-  const due = [canary, ...followers].flatMap((each) => each.due).filter(({ kind }) => mayRotate(canary.tracked, kind));
+  const due = [canary, ...followers]
+    .flatMap((each) => each.due)
+    .filter(({ kind }) => mayRotate(observation, canary.tracked, kind));
   return due.sort((a, b) => a.at - b.at)[0]?.kind;
 }

@@ -121,7 +121,7 @@ describe('a scheduled RotationPolicy', () => {
   it.each<[string, (world: PolicyWorld) => unknown]>([
     ['Suspended', (world) => world.edit({ suspend: true })],
     ['ClusterNotReady', (world) => world.setReady('a', 'False')],
-    ['PolicyConflict', (world) => Object.assign(world.cluster(), { rival: 'older' })],
+    ['PolicyConflict', (world) => Object.assign(world.cluster(), { yielded: { 'etcd-encryption': 'older' } })],
   ])('starts no due rotation if suspended, in conflict, or the cluster is not Ready (%s)', (reason, arrange) => {
     const world = adopted();
     arrange(world);

@@ -32,8 +32,8 @@ export function decidePolicy(observation: PolicyObservation): PolicyDecision {
 }
 
 function statusOf(observation: PolicyObservation, tracked: Tracked): PolicyClusterStatus {
-  const { status, cluster } = tracked;
-  const [due] = status.current === undefined && cluster.rival === undefined ? dueRotations(observation, tracked) : [];
+  const { status } = tracked;
+  const [due] = status.current === undefined ? dueRotations(observation, tracked) : [];
   // Count a rotation as due no earlier than when the policy selected the cluster. A CA may have been due for years.
   const dueAt = due && Math.max(due.at, Date.parse(status.adoptedAt));
   const isStuck = status.reason === 'OperationBlocked' && tracked.operation?.spec.paused === false;

@@ -1,7 +1,8 @@
 import { RUN_KINDS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
 import type { PolicyObservation, Tracked } from './model.ts';
+import { KIND_OF, ownTargets } from './rivals.ts';
 import { durationMs } from './time.ts';
-import { KIND_OF, lastCompleted } from './track.ts';
+import { lastCompleted } from './track.ts';
 
 /** The next rotation of one kind. However many runs were missed, one is due. */
 export interface Due {
@@ -12,7 +13,8 @@ export interface Due {
 }
 
 /** Whether the policy may ever start this kind of rotation on the cluster as it is. */
-export function mayRotate({ cluster }: Tracked, kind: RunKind): boolean {
+export function mayRotate({ policy }: PolicyObservation, { cluster }: Tracked, kind: RunKind): boolean {
+  if (ownTargets(policy.spec, cluster.yielded, kind).length === 0) return false;
   return kind !== 'etcdEncryption' || cluster.exportProblem === undefined;
 }
 
@@ -34,7 +36,7 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
     if (kind === 'etcdEncryption') return isChanged ? changedAt : keyDue(tracked, kind, interval);
     return keyDue(tracked, kind, policy.spec[kind]?.interval);
   }
-  return RUN_KINDS.filter((kind) => mayRotate(tracked, kind))
+  return RUN_KINDS.filter((kind) => mayRotate(observation, tracked, kind))
     .map((kind) => ({ kind, at: dueAt(kind), isChange: isChanged && kind === 'etcdEncryption' }))
     .filter(({ at }) => Number.isFinite(at))
     .sort((a, b) => a.at - b.at);
@@ -53,7 +55,7 @@ function keyDue({ status, cluster }: Tracked, kind: RunKind, interval: string | 
 
 function caDue({ policy }: PolicyObservation, tracked: Tracked): number {
   const wanted = policy.spec.certificateAuthorities;
-  const { status, operations } = tracked.cluster;
+  const { status, operations, yielded } = tracked.cluster;
   // Just after a rotation the TalosCluster still lists the old CAs, which must not start another one.
   if (!wanted || !status || Date.parse(status.observedAt) < lastCompleted(tracked, 'certificateAuthorities')) {
     return Number.POSITIVE_INFINITY;
@@ -61,10 +63,11 @@ function caDue({ policy }: PolicyObservation, tracked: Tracked): number {
   const replaced = operations
     .filter((operation) => operation.status.phase === 'Completed')
     .flatMap((operation) => operation.status.caRotation.certificates.map(({ old }) => old));
+  const targets = ownTargets(policy.spec, yielded, 'certificateAuthorities');
   const maxAgeMs = wanted.maxAge === undefined ? Number.POSITIVE_INFINITY : durationMs(wanted.maxAge);
   return Math.min(
     ...status.certificates
-      .filter(({ name, fingerprint }) => wanted.targets.includes(name) && !replaced.includes(fingerprint))
+      .filter(({ name, fingerprint }) => targets.includes(name) && !replaced.includes(fingerprint))
       .flatMap(({ notBefore, notAfter }) => [
         Date.parse(notBefore) + maxAgeMs,
         Date.parse(notAfter) - durationMs(wanted.renewBefore),

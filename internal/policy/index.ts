@@ -10,4 +10,5 @@ export type {
 } from './model.ts';
 export { mayStart } from './readiness.ts';
 export { derivedRevision, isUsedBy } from './revisions.ts';
+export { ownTargets, type Yielded, yieldedBy } from './rivals.ts';
 export { runAnnotations } from './track.ts';

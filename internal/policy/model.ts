@@ -12,6 +12,7 @@ import type {
   SeedBundle,
   TalosClusterStatus,
 } from '../../api/v1alpha1/resources/index.ts';
+import type { Yielded } from './rivals.ts';
 
 /** The observed state from which the controller decides what a RotationPolicy does next. */
 export interface PolicyObservation {
@@ -40,7 +41,8 @@ export interface ObservedCluster {
   readonly isMissing?: boolean | undefined;
   /** Why the cluster could not be read. */
   readonly unavailable?: string | undefined;
-  /** An older policy that rotates the same secrets on this cluster. */
+  readonly yielded?: Yielded | undefined;
+  /** An older policy that shares a secret with this one and exports the cluster, so that this one need not. */
   readonly rival?: string | undefined;
   /** All its operations, whoever created them. */
   readonly operations: readonly TalosOperation[];
@@ -92,6 +94,7 @@ export interface RunTarget {
   readonly number: number;
   readonly settings: string | undefined;
   readonly seed: SeedBundle | undefined;
+  readonly yielded?: Yielded | undefined;
   /** Whether to keep no old encryption key and to purge etcd's history, because others may know the old keys. */
   readonly dropsOldKeys?: boolean;
 }

@@ -1,9 +1,10 @@
 import { REQUEST_ANNOTATION, type RunKind } from '../../api/v1alpha1/resources/index.ts';
 import { type Candidate, canaryGate, canaryTurn } from './canary.ts';
-import { dueRotations } from './due.ts';
+import { dueRotations, mayRotate } from './due.ts';
 import { blocked, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
 import { sideOf } from './pair.ts';
 import { isExposed, mayStart } from './readiness.ts';
+import { conflictText } from './rivals.ts';
 import { claim, runVerdict } from './run.ts';
 import { firstOpenTime, timestamp } from './time.ts';
 import { wrongKey } from './wrong-key.ts';
@@ -51,16 +52,17 @@ export function rollOut(observation: PolicyObservation, clusters: readonly Track
 
 /** The state of a cluster that has no rotation to start. */
 function idleVerdict(observation: PolicyObservation, tracked: Tracked): Verdict {
-  const { exportProblem } = tracked.cluster;
-  return exportProblem ? waiting('ExportRequired', exportProblem) : (wrongKey(observation, tracked) ?? UP_TO_DATE);
+  const { exportProblem, yielded } = tracked.cluster;
+  if (exportProblem) return waiting('ExportRequired', exportProblem);
+  const wrong = mayRotate(observation, tracked, 'etcdEncryption') ? wrongKey(observation, tracked) : undefined;
+  const conflict = conflictText(yielded);
+  return wrong ?? (conflict ? waiting('PolicyConflict', conflict) : UP_TO_DATE);
 }
 
 /** The state of a cluster that is already rotating, or that cannot start regardless of the other clusters. */
 function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict | undefined {
   const { cluster, status } = tracked;
   if (status.current !== undefined) return runVerdict(observation, tracked, status.current);
-  if (cluster.rival !== undefined)
-    return waiting('PolicyConflict', `the older policy ${cluster.rival} also selects it`);
   const retryAt = Date.parse(status.abortedAt ?? '') + RETRY_AFTER_ABORT_MS;
   const side = sideOf(observation, tracked);
   // Skip the retry delay after an abort if the pair's next key replaces a leaked one, unless the aborted rotation was
@@ -74,7 +76,7 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
   const ready = cluster.status?.conditions.find(({ type }) => type === 'Ready');
   if (!mayStart(cluster.status, isExposed(cluster.status) || side?.status.replacesLeakedKey === true))
     return waiting('ClusterNotReady', ready?.message.slice(0, 300) ?? 'it has no status yet');
-  return side?.blocker;
+  return mayRotate(observation, tracked, 'etcdEncryption') ? side?.blocker : undefined;
 }
 
 /**
@@ -84,7 +86,7 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
 function mustFollow(observation: PolicyObservation, tracked: Tracked): boolean {
   const { spec, metadata } = observation.policy;
   const side = sideOf(observation, tracked);
-  if (side === undefined || spec.suspend) return false;
+  if (side === undefined || spec.suspend || !mayRotate(observation, tracked, 'etcdEncryption')) return false;
   const isRequested = metadata.annotations?.[REQUEST_ANNOTATION] === String(tracked.status.revision + 1);
   return (
     side.seed !== undefined ||

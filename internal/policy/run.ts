@@ -66,7 +66,7 @@ export function amend(observation: PolicyObservation, tracked: Tracked): Tracked
   const { status, cluster } = tracked;
   const run = status.current;
   if (run === undefined) return tracked;
-  if (run.state === 'Claimed' && (spec[run.kind] === undefined || !mayRotate(tracked, run.kind)))
+  if (run.state === 'Claimed' && !mayRotate(observation, tracked, run.kind))
     return { ...tracked, status: { ...status, current: undefined } };
   const isTimed =
     spec.etcdEncryption?.deterministic?.activationPolicy === 'timed-approval' && cluster.side?.role !== 'Standby';
@@ -132,7 +132,8 @@ export function runAction(observation: PolicyObservation, tracked: Tracked): Pol
   const { operation } = tracked;
   if (run === undefined || observation.policy.spec[run.kind] === undefined) return undefined;
   const isEncryption = run.kind === 'etcdEncryption';
-  const target: RunTarget = { run, number, settings: isEncryption ? observation.settings : undefined, seed: undefined };
+  const settings = isEncryption ? observation.settings : undefined;
+  const target: RunTarget = { run, number, settings, seed: undefined, yielded: tracked.cluster.yielded };
   const side = isEncryption ? sideOf(observation, tracked) : undefined;
   if (side !== undefined) return pairAction(observation, tracked, side, target);
   if (operation === undefined) return { kind: 'create', cluster, target };

@@ -9,6 +9,7 @@ import {
 import { canaryFailure } from './canary.ts';
 import type { PolicyObservation } from './model.ts';
 import { whyUnreadable } from './readable.ts';
+import { conflictText } from './rivals.ts';
 
 /** The status of the whole policy, from those of its clusters. */
 export function summarize(
@@ -69,8 +70,10 @@ function ready(
   if (unreadable !== undefined) return not('StandbyCannotRead', unreadable);
   const held = canaryFailure(observation, clusters);
   if (held !== undefined) return not('RolloutStopped', held);
-  const unsaved = observation.clusters.find(({ exportProblem, rival }) => exportProblem && rival === undefined);
+  const unsaved = observation.clusters.find(({ exportProblem }) => exportProblem);
   if (unsaved !== undefined) return not('ExportRequired', `${unsaved.name}: ${unsaved.exportProblem}`);
+  const shared = observation.clusters.find(({ yielded }) => conflictText(yielded));
+  if (shared !== undefined) return not('PolicyConflict', `${shared.name}: ${conflictText(shared.yielded)}`);
   const reason = policy.spec.suspend ? 'Suspended' : 'Scheduled';
   return { type: 'Ready', status: 'True', reason, message: 'the policy is valid and no cluster is blocked' };
 }

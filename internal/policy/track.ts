@@ -14,6 +14,7 @@ import {
   type RunKind,
 } from '../../api/v1alpha1/resources/index.ts';
 import type { ObservedCluster, PolicyObservation, RunTarget, Tracked } from './model.ts';
+import { KIND_OF, ownTargets } from './rivals.ts';
 import { timestamp } from './time.ts';
 
 type LastRun = PolicyClusterStatus['lastRuns'][number];
@@ -31,7 +32,9 @@ export function track({ policy, now, settings }: PolicyObservation, cluster: Obs
   }
   const operation = own.find(({ metadata }) => metadata.name === status.current?.operation);
   if (operation === undefined) status = withoutOperation(status, cluster, now);
-  const lastRuns = newestOfEachKind([...status.lastRuns, ...cluster.operations.flatMap(completedRuns)]);
+  const cas = ownTargets(policy.spec, cluster.yielded, 'certificateAuthorities');
+  const completed = cluster.operations.flatMap((each) => completedRuns(each, cas));
+  const lastRuns = newestOfEachKind([...status.lastRuns, ...completed]);
   const { keySecretRef, deterministic } = policy.spec.etcdEncryption ?? {};
   if (keySecretRef || deterministic) status = withManualRotation(status, lastRuns);
   if (status.settings === undefined && cluster.keyReplacedBy)
@@ -90,19 +93,6 @@ export function kindsOf(operation: TalosOperation): RunKind[] {
   const kinds = targetsOfOperation(operation).map((target) => KIND_OF[target]);
   return [...new Set(kinds)];
 }
-
-/** The kind of run that rotates each secret. */
-export const KIND_OF: Readonly<Record<Target, RunKind>> = {
-  talos: 'certificateAuthorities',
-  kubernetes: 'certificateAuthorities',
-  etcd: 'certificateAuthorities',
-  'kubernetes-aggregator': 'certificateAuthorities',
-  'etcd-encryption': 'etcdEncryption',
-  'service-account': 'serviceAccount',
-  'talos-token': 'talosToken',
-  'bootstrap-token': 'bootstrapToken',
-  'cluster-identity': 'clusterIdentity',
-};
 
 function follow(status: PolicyClusterStatus, operation: TalosOperation): PolicyClusterStatus {
   const { name, annotations, creationTimestamp } = operation.metadata;
@@ -170,13 +160,17 @@ function withoutOperation(status: PolicyClusterStatus, cluster: ObservedCluster,
   return { ...status, ...rolledBack, current: undefined, abortedAt: timestamp(now), abortedRevision: run.revision };
 }
 
-function completedRuns(operation: TalosOperation): LastRun[] {
+/** A rotation of CAs other than the policy's own `cas` is left out, because it proves nothing on a canary. */
+function completedRuns(operation: TalosOperation, cas: readonly Target[]): LastRun[] {
   const { completedAt } = operation.status;
   if (completedAt === undefined || keepsKey(operation.spec)) return [];
   const { name, creationTimestamp } = operation.metadata;
   // An operation that was restored from a backup has a creation time later than its completion time.
   const startedAt = timestamp(Math.min(Date.parse(creationTimestamp), Date.parse(completedAt)));
-  return kindsOf(operation).map((kind) => ({ kind, operation: name, startedAt, completedAt }));
+  const hasOtherCas = cas.length > 0 && !targetsOfOperation(operation).some((target) => cas.includes(target));
+  return kindsOf(operation)
+    .filter((kind) => kind !== 'certificateAuthorities' || !hasOtherCas)
+    .map((kind) => ({ kind, operation: name, startedAt, completedAt }));
 }
 
 function newestOfEachKind(runs: readonly LastRun[]): LastRun[] {

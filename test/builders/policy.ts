@@ -9,12 +9,14 @@ import {
   RotationPolicyStatus,
   type TalosClusterStatus,
 } from '../../api/v1alpha1/resources/index.ts';
+import { isCaTarget } from '../../api/v1alpha1/targets.ts';
 import { draftOperation } from '../../internal/operations/operations.ts';
 import {
   decidePolicy,
   leaksForSeed,
   type ObservedCluster,
   type ObservedSeed,
+  ownTargets,
   type PolicyAction,
   type RunTarget,
   runAnnotations,
@@ -154,7 +156,7 @@ export class PolicyWorld {
     } else cluster.operations = cluster.operations.filter((each) => each !== action.operation);
   }
 
-  #operationFor({ run, number, settings, seed }: RunTarget): TalosOperation {
+  #operationFor({ run, number, settings, seed, yielded }: RunTarget): TalosOperation {
     const draft = draftOperation(
       {
         type: run.kind === 'certificateAuthorities' ? 'CARotation' : 'KeyRotation',
@@ -162,6 +164,9 @@ export class PolicyWorld {
           targets: run.kind === 'serviceAccount' ? ['service-account'] : [],
           awaitApproval: seed !== undefined,
         },
+        ...(run.kind === 'certificateAuthorities' && {
+          caRotation: { targets: ownTargets(this.policy.spec, yielded, run.kind).filter(isCaTarget) },
+        }),
         ...(run.kind in JOIN_KINDS && {
           type: 'Rotation',
           rotation: { targets: [JOIN_KINDS[run.kind as keyof typeof JOIN_KINDS]] },

@@ -11,7 +11,8 @@ export const POLICY_REASONS = {
     'The canary must rotate and then stay Ready for the soak time, with no workload down or cut off. If this lasts, check the canary.',
   ClusterNotReady: 'The TalosCluster is missing, not Ready or cannot be read. See `kubectl describe taloscluster`.',
   ClusterBusy: 'Another operation is running on the cluster. The policy continues when it ends.',
-  PolicyConflict: 'An older policy rotates the same thing on this cluster. Remove the cluster from one of them.',
+  PolicyConflict:
+    'An older policy lists the same secret for this cluster, so only that policy rotates it. This policy still rotates its other secrets. Remove the secret or the cluster from one of them.',
   Rotating: 'An operation of this policy is running. Follow its TalosOperation.',
   OperationBlocked:
     'An operation is blocked, paused or past its progress deadline. Run `ichor operation explain` and fix the cause.',

@@ -84,7 +84,7 @@ spec:
           for: 15m
           labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
-            summary: A RotationPolicy selects no cluster, or cannot export or act.
+            summary: A RotationPolicy selects no cluster, skips a secret, or cannot export or act.
             {{- include "ichor.runbook" (list $ "ichorpolicynotready") }}
         - alert: IchorApprovalPending
           expr: |

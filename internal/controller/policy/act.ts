@@ -11,7 +11,7 @@ import {
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { createSeedBundle } from '../../operations/policy/pair-objects.ts';
-import { leaksForSeed, type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
+import { leaksForSeed, ownTargets, type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
 import type { DocumentStore } from '../../store/index.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { writeTyped } from '../../store/typed-document.ts';
@@ -103,13 +103,13 @@ export async function operationSpec(
   observed: ObservedPolicy,
   target: RunTarget,
 ): Promise<object> {
-  const { certificateAuthorities, restartWorkloads, reboots, drainTimeoutSeconds } = observed.policy.spec;
+  const { restartWorkloads, reboots, drainTimeoutSeconds } = observed.policy.spec;
   const drains = drainTimeoutSeconds && { drainTimeoutSeconds };
   switch (target.run.kind) {
     case 'certificateAuthorities':
       return {
         type: 'ca-rotation',
-        caRotation: { targets: [...new Set(certificateAuthorities?.targets)] },
+        caRotation: { targets: ownTargets(observed.policy.spec, target.yielded, target.run.kind) },
         restartWorkloads,
         ...(reboots && { reboots }),
         ...drains,

@@ -3,7 +3,6 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   type RotationPolicy,
-  RUN_KINDS,
   TALOS_OPERATION,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
@@ -11,7 +10,7 @@ import { encryptionKey } from '../../engine/leaks/held.ts';
 import { type ClusterContext, createClusterView } from '../../operations/cluster-view.ts';
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
-import { mayStart, type ObservedCluster, type PolicyObservation } from '../../policy/index.ts';
+import { mayStart, type ObservedCluster, type PolicyObservation, type Yielded, yieldedBy } from '../../policy/index.ts';
 import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
@@ -68,14 +67,19 @@ async function readInputs({ client }: PolicyContext, policy: RotationPolicy): Pr
   }
 }
 
-/** Finds an older policy that conflicts with this one. The oldest policy wins, even while it is suspended. */
-function rivalOf({ policies }: PolicyContext, policy: RotationPolicy, cluster: TalosCluster): string | undefined {
-  const rank = ({ metadata }: RotationPolicy): string => `${metadata.creationTimestamp} ${metadata.name}`;
-  return policies
-    .list()
-    .filter((other) => other.metadata.name !== policy.metadata.name && rank(other) < rank(policy))
-    .find((other) => selectsCluster(other, cluster) && RUN_KINDS.some((kind) => other.spec[kind] && policy.spec[kind]))
-    ?.metadata.name;
+function yieldedOn({ policies }: PolicyContext, policy: RotationPolicy, cluster: TalosCluster): Yielded {
+  return yieldedBy(
+    policy,
+    policies.list().filter((other) => selectsCluster(other, cluster)),
+  );
+}
+
+/** Finds an older policy that shares a secret with this one and exports the cluster in its place. */
+function rivalOf(context: PolicyContext, policy: RotationPolicy, cluster: TalosCluster): string | undefined {
+  const { namespace } = policy.metadata;
+  return Object.values(yieldedOn(context, policy, cluster)).find(
+    (name) => context.policies.get({ namespace, name })?.spec.export !== undefined,
+  );
 }
 
 async function observeCluster(context: PolicyContext, inputs: Inputs, name: string): Promise<ObservedCluster> {
@@ -89,11 +93,13 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
     return { ...known, isMissing: true, unavailable: `TalosCluster ${name} does not exist or is being deleted` };
   }
   const isPair = policy.spec.etcdEncryption?.deterministic !== undefined;
+  const yielded = yieldedOn(context, policy, cluster);
   return {
     ...known,
     ...(isPair && { leaked: await readLeaks(openKubernetesStore(context.management, cluster.metadata)) }),
+    yielded,
     rival: rivalOf(context, policy, cluster),
-    ...(await exportFacts(context, policy, cluster)),
+    ...(yielded['etcd-encryption'] === undefined && (await exportFacts(context, policy, cluster))),
     ...(await liveFacts(context, inputs, cluster, operations)),
   };
 }

@@ -87,7 +87,7 @@ export interface ClusterOverview {
   /** The cluster's role, Active or Standby, if it belongs to a pair. */
   readonly pairRole?: string;
   readonly pendingApprovals: readonly PendingApproval[];
-  /** The policies that select this cluster and are invalid or blocked on it. */
+  /** The policies that select this cluster and do not rotate all that they list on it. */
   readonly policyProblems: readonly { readonly name: string; readonly reason: string; readonly message: string }[];
   readonly activeOperation:
     | { readonly name: string; readonly stage: string; readonly state: OperationState }

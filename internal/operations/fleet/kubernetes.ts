@@ -31,7 +31,7 @@ import {
   type NodeOverview,
   withUnverified,
 } from './fleet.ts';
-import { findingsByCluster, type PolicyFindings, policyOverview } from './policies.ts';
+import { findingsByCluster, type PolicyFindings, policiesByCluster, policyOverview } from './policies.ts';
 
 /** A watched copy of all objects of one type. */
 interface Cache<T> {
@@ -80,11 +80,16 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
     },
     async policies(namespace) {
       await Promise.all([policies.synced, clusters.synced]);
+      const selecting = policiesByCluster(policies.list());
       return policies
         .list()
         .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
         .map((policy) =>
-          policyOverview(policy, (name) => clusters.get({ namespace: policy.metadata.namespace, name }) !== undefined),
+          policyOverview(
+            policy,
+            (name) => clusters.get({ namespace: policy.metadata.namespace, name }) !== undefined,
+            selecting,
+          ),
         )
         .sort(byName);
     },

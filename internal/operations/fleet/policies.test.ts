@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RotationPolicySpec } from '../../../api/v1alpha1/resources/index.ts';
-import { findingsByCluster, policyOverview } from './policies.ts';
+import { findingsByCluster, policiesByCluster, policyOverview } from './policies.ts';
 
 const NEXT = '2026-03-09T00:00:00.000Z';
 
@@ -15,7 +15,8 @@ function aPolicy(spec = {}, entry = {}) {
   };
 }
 
-const overview = (policy) => policyOverview(policy, (name) => name === 'prod');
+const overview = (policy, ...others) =>
+  policyOverview(policy, (name) => name === 'prod', policiesByCluster([policy, ...others]));
 
 it.each([
   [false, NEXT],
@@ -51,14 +52,24 @@ it.each([
   );
 });
 
-it('needs attention while an older policy has one of its clusters', () => {
-  const entry = { state: 'Waiting', reason: 'PolicyConflict', message: 'the older policy keys also selects it' };
+it('promises no secret that an older policy rotates, and has the cluster ask for attention', () => {
+  const metadata = { namespace: 'ichor', name: 'keys' };
+  const older = { ...aPolicy({ certificateAuthorities: { targets: ['talos'] } }), metadata };
+  const younger = aPolicy({ certificateAuthorities: {}, serviceAccount: {} }, { state: 'Rotating' });
 
-  expect(overview(aPolicy({}, entry))).toMatchObject({
-    problemReason: 'PolicyConflict',
-    problem: 'prod: the older policy keys also selects it',
-    advice: expect.stringContaining('Remove the cluster from one of them'),
-  });
+  expect(overview(younger, older).schedules).toEqual([
+    { targets: ['talos'], due: 'left to the older policy keys' },
+    { targets: ['kubernetes'], due: '90d before expiry' },
+    { targets: ['etcd-encryption'], due: 'left to the older policy keys' },
+    { targets: ['service-account'], due: 'every 90d' },
+  ]);
+  expect(findingsByCluster([younger, older]).get('ichor/prod').policyProblems).toEqual([
+    {
+      name: 'pair',
+      reason: 'PolicyConflict',
+      message: 'this policy leaves the talos CA and etcd-encryption to the older policy keys',
+    },
+  ]);
 });
 
 it.each([

@@ -1,3 +1,4 @@
+import type { Target } from '../../../api/v1alpha1/index.ts';
 import {
   JOIN_KINDS,
   POLICY_REASONS,
@@ -7,6 +8,7 @@ import {
   type RotationPolicySpec,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { timedApprovalOf } from '../../policy/approval.ts';
+import { conflictText, type Yielded, yieldedBy } from '../../policy/rivals.ts';
 import { lastRunOf, nextRunOf } from '../../policy/summary.ts';
 import { approvalRefusal, forceWarning, pendingApproval } from '../policy/approve.ts';
 import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.ts';
@@ -14,19 +16,42 @@ import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.t
 const MISSING_CLUSTER =
   'Correct or remove the name in `spec.clusters`, or add that cluster with `ichor cluster register`.';
 
-export function policyOverview(policy: RotationPolicy, hasCluster: (name: string) => boolean): PolicyOverview {
+/** The policies that list each cluster in their status, by its `namespace/name`. */
+type Selecting = ReadonlyMap<string, readonly RotationPolicy[]>;
+
+export function policiesByCluster(policies: readonly RotationPolicy[]): Selecting {
+  const selecting = new Map<string, RotationPolicy[]>();
+  for (const policy of policies)
+    for (const entry of policy.status?.clusters ?? []) selecting.getOrInsert(keyOf(policy, entry), []).push(policy);
+  return selecting;
+}
+
+function keyOf({ metadata }: RotationPolicy, { name }: PolicyClusterStatus): string {
+  return `${metadata.namespace}/${name}`;
+}
+
+function yieldedOn(selecting: Selecting, policy: RotationPolicy, entry: PolicyClusterStatus): Yielded {
+  return yieldedBy(policy, selecting.get(keyOf(policy, entry)) ?? []);
+}
+
+export function policyOverview(
+  policy: RotationPolicy,
+  hasCluster: (name: string) => boolean,
+  selecting: Selecting,
+): PolicyOverview {
   const { metadata, spec, status } = policy;
   const missing = (spec.clusters.names ?? []).filter((name) => !hasCluster(name));
   const lacking = missing.length > 0 && {
     reason: 'ClusterNotFound',
     message: `spec.clusters names a TalosCluster that does not exist: ${missing.join(', ')}`,
   };
-  const problem = problemOf(policy) ?? (lacking || conflictOf(policy));
+  const problem = problemOf(policy) ?? (lacking || undefined);
+  const yielded = (status?.clusters ?? []).map((entry) => yieldedOn(selecting, policy, entry));
   const isLacking = lacking && (problem === lacking || problem?.reason === 'NoClusters');
   return {
     namespace: metadata.namespace,
     name: metadata.name,
-    schedules: schedulesOf(spec),
+    schedules: schedulesOf(spec).flatMap((schedule) => withoutYielded(schedule, yielded)),
     windows: (spec.windows ?? []).map(({ schedule, duration }) => `${schedule} (${spec.timeZone}) for ${duration}`),
     suspended: spec.suspend,
     observed: status?.observedGeneration === metadata.generation,
@@ -44,7 +69,9 @@ export function policyOverview(policy: RotationPolicy, hasCluster: (name: string
   };
 }
 
-function schedulesOf(spec: RotationPolicySpec): PolicyOverview['schedules'] {
+type Schedule = PolicyOverview['schedules'][number];
+
+function schedulesOf(spec: RotationPolicySpec): Schedule[] {
   const { etcdEncryption, serviceAccount, certificateAuthorities: cas } = spec;
   return [
     cas && {
@@ -63,14 +90,26 @@ function schedulesOf(spec: RotationPolicySpec): PolicyOverview['schedules'] {
   ].filter((schedule) => schedule !== undefined);
 }
 
+/** Splits a schedule so that it promises no secret that an older policy rotates. `yielded` has an entry per cluster. */
+function withoutYielded({ targets, due }: Schedule, yielded: readonly Yielded[]): Schedule[] {
+  const byDue = Map.groupBy(targets, (target) => {
+    const owners = yielded.flatMap((each) => each[target as Target] ?? []);
+    if (owners.length === 0) return due;
+    const left = `left to the older policy ${[...new Set(owners)].join(' or ')}`;
+    return owners.length === yielded.length ? left : `${due}, but ${left} on ${owners.length} of its clusters`;
+  });
+  return [...byDue].map(([text, each]) => ({ targets: each, due: text }));
+}
+
 function problemOf({ status }: RotationPolicy): { reason: string; message: string } | undefined {
   return status?.conditions.find((each) => each.type === 'Ready' && each.status === 'False');
 }
 
-/** A policy stays Ready while an older one has a cluster, although it never rotates that cluster. */
-function conflictOf({ status }: RotationPolicy): { reason: string; message: string } | undefined {
-  const entry = status?.clusters.find(({ reason }) => reason === 'PolicyConflict');
-  return entry && { reason: entry.reason, message: `${entry.name}: ${entry.message}` };
+/** What keeps a valid policy from rotating all that it lists on one cluster. */
+function problemOn(entry: PolicyClusterStatus, yielded: Yielded): { reason: string; message: string } | undefined {
+  if (entry.state === 'Blocked' || entry.reason === 'ExportRequired') return entry;
+  const conflict = conflictText(yielded);
+  return conflict === undefined ? undefined : { reason: 'PolicyConflict', message: conflict };
 }
 
 function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): PendingApproval | undefined {
@@ -96,11 +135,12 @@ export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pairRole' | 'p
 /** What the policies say about each cluster, by its `namespace/name`. */
 export function findingsByCluster(policies: readonly RotationPolicy[]): Map<string, PolicyFindings> {
   const findings = new Map<string, PolicyFindings>();
+  const selecting = policiesByCluster(policies);
   for (const policy of policies) {
-    const { namespace, name } = policy.metadata;
+    const { name } = policy.metadata;
     const ready = problemOf(policy);
     for (const entry of policy.status?.clusters ?? []) {
-      const key = `${namespace}/${entry.name}`;
+      const key = keyOf(policy, entry);
       const {
         nextRunAt,
         pairRole = entry.pair?.role,
@@ -108,8 +148,7 @@ export function findingsByCluster(policies: readonly RotationPolicy[]): Map<stri
         policyProblems = [],
       } = findings.get(key) ?? {};
       const approval = approvalOn(policy, entry);
-      const own = entry.state === 'Blocked' ? entry : undefined;
-      const problem = ready?.reason === 'InvalidPolicy' ? ready : own;
+      const problem = ready?.reason === 'InvalidPolicy' ? ready : problemOn(entry, yieldedOn(selecting, policy, entry));
       findings.set(key, {
         nextRunAt: [nextRunAt, nextRunOf(policy, entry)].sort()[0],
         ...(pairRole && { pairRole }),

@@ -19,6 +19,23 @@ describe('the controller', () => {
     expect(status.conditions.find(({ type }) => type === 'Ready')).toMatchObject(ready);
   });
 
+  it('rotates the secret of a policy that shares another secret with an older policy', async () => {
+    const { policy, management, operations } = await aManagedCluster();
+    const policies = objectsOf(management.client, ROTATION_POLICY, CLUSTER.namespace);
+    await policy({ talosToken: { interval: '30d' } });
+    await management.wait(5_000);
+    const spec = { talosToken: { interval: '1m' }, bootstrapToken: { interval: '2m' } };
+    await policies.create('added', { spec: { clusters: { names: [CLUSTER.name] }, ...spec } });
+    await management.wait(200_000);
+
+    expect((await operations.list()).map((each) => each.spec.rotation.targets)).toEqual([['bootstrap-token']]);
+    expect((await policies.get('added')).status.conditions[0]).toMatchObject({
+      status: 'False',
+      reason: 'PolicyConflict',
+      message: `${CLUSTER.name}: this policy leaves talos-token to the older policy keys`,
+    });
+  });
+
   it('does not rerun a finished operation that a backup tool has restored without its status', async () => {
     const cluster = await aManagedCluster();
     const { api, wait } = cluster.management;

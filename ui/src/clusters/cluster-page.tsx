@@ -19,7 +19,7 @@ import { StartButton } from '../start/start-dialog.tsx';
 import { targetList, targetTitle } from '../targets.ts';
 import { Assessment, type AssessmentProps } from './assessment.tsx';
 import { ClusterBadges, LastCheck } from './cluster-badges.tsx';
-import { expiryTone, isInvalid } from './findings.ts';
+import { expiryTone, policyLook } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -106,8 +106,8 @@ function Notices({ cluster, target, isHeld }: AssessmentProps): ReactNode {
       {cluster.policyProblems.map((problem) => (
         <Notice
           key={problem.name}
-          tone="danger"
-          title={`The policy ${problem.name} is ${isInvalid(problem) ? 'invalid' : 'blocked'}`}
+          tone={policyLook(problem).tone}
+          title={`The policy ${problem.name} ${policyLook(problem).predicate}`}
         >
           <p>{problem.message}</p>
           <Link href="/policies">View the policies</Link>

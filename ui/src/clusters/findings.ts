@@ -15,8 +15,12 @@ export function expiryTone({ expiresAt }: Material, now: number): Finding['tone'
   return leftMs < EXPIRY_WARNING_DAYS * DAY_MS ? 'warning' : undefined;
 }
 
-export function isInvalid({ reason }: PolicyProblem): boolean {
-  return reason === 'InvalidPolicy';
+/** The badge for a policy's problem on a cluster, and the words that follow the policy's name in its heading. */
+export function policyLook({ reason }: PolicyProblem): Finding & { readonly predicate: string } {
+  if (reason === 'InvalidPolicy') return { tone: 'danger', label: 'Invalid policy', predicate: 'is invalid' };
+  if (reason === 'PolicyConflict')
+    return { tone: 'warning', label: 'Policy conflict', predicate: 'shares a secret with an older policy' };
+  return { tone: 'danger', label: 'Policy blocked', predicate: 'is blocked' };
 }
 
 /** The badge and the heading of each kind of finding in the server's assessment. */
@@ -83,8 +87,7 @@ export function findingsOf(cluster: Cluster, now: number): Finding[] {
   const findings: (Finding | false)[] = [
     // Omit a problem that only repeats the active operation's state, which has a badge of its own.
     ...causesOf(cluster).filter(({ label }) => label !== cluster.activeOperation?.state),
-    cluster.policyProblems.some(isInvalid) && { tone: 'danger', label: 'Invalid policy' },
-    !cluster.policyProblems.every(isInvalid) && { tone: 'danger', label: 'Policy blocked' },
+    ...new Map(cluster.policyProblems.map(policyLook).map((look) => [look.label, look])).values(),
     tones.includes('danger') && { tone: 'danger', label: 'CA expired' },
     tones.includes('warning') && { tone: 'warning', label: 'CA expires soon' },
     cluster.backupStale && { tone: 'warning', label: 'Backup stale' },
