@@ -1,7 +1,12 @@
 import { gunzipSync } from 'node:zlib';
 import { Empty } from '../../../proto/generated/google/protobuf/empty.ts';
 import type { Data } from '../../../proto/generated/talos/common.ts';
-import { MachineServiceService, ReadRequest } from '../../../proto/generated/talos/machine.ts';
+import {
+  ListRequest,
+  ListRequest_Type,
+  MachineServiceService,
+  ReadRequest,
+} from '../../../proto/generated/talos/machine.ts';
 import { Secret } from '../../pki/index.ts';
 import type { CallKind } from '../invoke.ts';
 import type { TalosMachine } from '../machine.ts';
@@ -10,9 +15,9 @@ import { MAX_MESSAGE_BYTES } from '../transport/grpc-channel.ts';
 import { type CallContext, refuseError } from './context.ts';
 import { readTarEntry } from './tar.ts';
 
-export type FileCalls = Pick<TalosMachine, 'readFile' | 'kubeconfig'>;
+export type FileCalls = Pick<TalosMachine, 'readFile' | 'filesBelow' | 'kubeconfig'>;
 
-/** The calls that read a file or a kubeconfig from the node as a byte stream. */
+/** The calls that list files, or read a file or a kubeconfig from the node as a byte stream. */
 export function createFileCalls({ invoker, deadlines }: CallContext): FileCalls {
   async function collect(kind: CallKind, chunks: AsyncIterable<Data>, maxBytes: number): Promise<Buffer> {
     const parts: Buffer[] = [];
@@ -33,6 +38,16 @@ export function createFileCalls({ invoker, deadlines }: CallContext): FileCalls 
       const kind = { call: `Read ${path}`, deadlineMs: deadlines.streamMs };
       const chunks = invoker.stream(MachineServiceService.read, ReadRequest.fromPartial({ path }), kind, options);
       return collect(kind, chunks, options.maxBytes ?? MAX_MESSAGE_BYTES);
+    },
+
+    async *filesBelow(root, options) {
+      const kind = { call: `List ${root}`, deadlineMs: deadlines.readMs };
+      const request = ListRequest.fromPartial({ root, recurse: true, types: [ListRequest_Type.REGULAR] });
+      for await (const file of invoker.stream(MachineServiceService.list, request, kind, options)) {
+        refuseError(invoker, kind, file);
+        if (file.error !== '') throw invoker.failure(kind, new TransportFailure('refused', 'not-done', file.error));
+        yield { size: Number(file.size), modifiedAt: Number(file.modified) * 1_000 };
+      }
     },
 
     async kubeconfig(options) {
