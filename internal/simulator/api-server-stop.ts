@@ -4,6 +4,9 @@ import { containerId, Refusal } from './talos-answers.ts';
 import { endpointsChanged, startApiServer } from './transitions.ts';
 import type { World } from './world.ts';
 
+/** Whether the ID in a Restart call names a kube-apiserver container. */
+export const namesApiServer = (id: string): boolean => id.startsWith('kube-system/kube-apiserver-');
+
 /**
  * Simulates the Talos `Restart` call on a kube-apiserver container. The process leaves the Service at once, and exits
  * when its watches end or it is killed. The kubelet then starts another container in the same pod, unless it has

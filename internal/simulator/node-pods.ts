@@ -1,3 +1,4 @@
+import { projectCa } from './kubelet-volumes.ts';
 import type { SimPod } from './workloads.ts';
 import type { World } from './world.ts';
 
@@ -7,13 +8,17 @@ const TOLERATION_MS = 300_000;
 /** Pods that were evicted from an unreachable Node. Only their kubelet can finish them. */
 const stranded = new WeakSet<SimPod>();
 
-/** Gives each Node a DaemonSet pod, deletes the pods of a deleted Node, and evicts those of an unreachable one. */
+/**
+ * Gives each Node a DaemonSet pod, deletes the pods of a deleted Node, and evicts those of an unreachable one. The
+ * kubelets update their pods' `ca.crt`.
+ */
 export function followNodes(world: World): void {
   const { workloads } = world.kubernetes;
   const now = world.clock.now();
   const withDaemon = new Set<string>();
   for (const pod of [...workloads.pods]) {
     if (pod.node === undefined) continue;
+    projectCa(world, pod);
     const node = world.find(pod.node)?.node;
     if (node === undefined || (node.ready === 'True' && stranded.has(pod))) {
       workloads.pods.splice(workloads.pods.indexOf(pod), 1);

@@ -1,3 +1,4 @@
+import type { EmptyDir } from './empty-dirs.ts';
 import type { SimMachine } from './machine.ts';
 import { draw } from './timing.ts';
 import type { World } from './world.ts';
@@ -17,8 +18,15 @@ export interface SimPod {
    * value instead of by their age.
    */
   readonly template?: number | undefined;
-  /** The `restartedAt` annotation that a client set on the pod itself. */
-  markedAt?: number | undefined;
+  /** Its annotations, once a client has changed them. */
+  annotations?: Readonly<Record<string, string>> | undefined;
+  readonly emptyDirs?: readonly EmptyDir[] | undefined;
+  /** How often its container has started again in this pod, and when it last did. */
+  restart?: { readonly count: number; readonly at: number } | undefined;
+  /** What the kubelet last wrote to its `ca.crt`. */
+  ca?: string | undefined;
+  /** When the kubelet will replace an outdated `ca.crt` by itself. */
+  syncsAt?: number | undefined;
   leaving: boolean;
   /** When the pod started terminating, in milliseconds since the epoch. */
   leavingAt?: number;
@@ -47,6 +55,9 @@ export interface SimDeployment {
   exitsOn401?: boolean;
   /** Whether the Deployment's pods need a host port. Each node then fits only one, and any extra pods stay Pending. */
   hostPort?: boolean;
+  /** The emptyDirs of each new pod. */
+  readonly emptyDirs?: readonly EmptyDir[];
+  annotations?: Readonly<Record<string, string>> | undefined;
   readonly on: 'controlplane' | 'worker' | 'any';
   generation: number;
   restartedAt: number | undefined;
@@ -64,6 +75,8 @@ export interface Workloads {
   /** How often the mirror pod of that name was deleted. */
   readonly mirrors: Map<string, number>;
   begin(world: World): void;
+  /** Adds a Deployment without a budget, whose pods have run for a day. By default it has one, in `default`. */
+  add(world: World, deployment: Pick<SimDeployment, 'name'> & Partial<SimDeployment>): SimDeployment;
   /** Replaces missing pods and advances rollouts. */
   control(world: World): void;
   /** The budget that blocks the pod's eviction, or undefined if it can be evicted. */
@@ -157,6 +170,7 @@ export function createWorkloads(): Workloads {
       owner: 'Deployment',
       node: target?.name,
       template: deployment.restartedAt,
+      emptyDirs: deployment.emptyDirs,
       startedAt: world.clock.now(),
       leaving: false,
     });
@@ -259,6 +273,16 @@ export function createWorkloads(): Workloads {
       }
       for (const pod of workloads.pods) pod.startedAt -= DAY_MS;
     },
+    add(world, given) {
+      const deployment: SimDeployment = {
+        ...{ namespace: 'default', replicas: 1, minAvailable: undefined, budget: bornBudget(given.name), on: 'any' },
+        ...{ generation: 1, restartedAt: undefined, ...given },
+      };
+      workloads.deployments.push(deployment);
+      for (let index = 0; index < deployment.replicas; index += 1) place(world, deployment);
+      for (const pod of workloads.pods.filter(({ app }) => app === deployment.name)) pod.startedAt -= DAY_MS;
+      return deployment;
+    },
     control(world) {
       for (const pod of workloads.pods.filter(({ node }) => node !== undefined && world.find(node) === undefined))
         remove(pod);
@@ -301,7 +325,7 @@ export function createWorkloads(): Workloads {
         pod.failedAt === undefined &&
         machine?.isUp === true &&
         machine.kubelet.isRunning &&
-        world.clock.now() - pod.startedAt >= POD_READY_MS * world.timing.pace
+        world.clock.now() - (pod.restart?.at ?? pod.startedAt) >= POD_READY_MS * world.timing.pace
       );
     },
   };

@@ -87,6 +87,8 @@ export interface World<M extends Issuer = Issuer> {
   readonly closedPorts: readonly number[];
   /** Workers that only the other nodes can reach. */
   readonly firewalled: readonly string[];
+  /** The root of each List call for a pod's volume that has reached a node, oldest first. */
+  readonly listings: string[];
   readonly bundle: SecretsBundle;
   readonly etcd: SimEtcd;
   readonly kubernetes: SimKubernetes;
@@ -206,6 +208,7 @@ export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M
     timing: foundation.timing,
     closedPorts: foundation.closedPorts ?? [],
     firewalled: foundation.firewalled ?? [],
+    listings: [],
     bundle,
     etcd: createEtcd({ clock, random: random('etcd'), planes }),
     kubernetes: createKubernetes(),

@@ -1,5 +1,6 @@
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { writeCertificates } from '../../../pkg/pki/index.ts';
+import { caFileOf, volumesOn } from '../../simulator/index.ts';
 import { ENCRYPTION_FILE, encryptionFileOf, tokenFileOf } from '../../simulator/server-keys.ts';
 import { asText } from '../configuration.ts';
 import { kubePrismPort } from '../other-inputs.ts';
@@ -74,7 +75,8 @@ function bootstrapKubeconfig({ machine, configuration }: Boot): string {
 
 /** The content of a file; undefined where there is none. */
 export function fileOf(boot: Boot, path: string): Buffer | 'directory' | undefined {
-  const content = FILES[path]?.(boot) ?? tokenFileOf(boot.machine, path);
+  const { lab, machine } = boot;
+  const content = FILES[path]?.(boot) ?? tokenFileOf(machine, path) ?? caFileOf(volumesOn(lab.world, machine), path);
   if (content !== undefined) return Buffer.from(content);
   const directory = path.endsWith('/') ? path : `${path}/`;
   return Object.keys(FILES).some((file) => file.startsWith(directory)) ? 'directory' : undefined;

@@ -14,10 +14,14 @@ import {
   applyConfiguration,
   beginReboot,
   checkApidRestart,
+  containerStatusesOf,
   containersOf,
+  namesApiServer,
   restartApid,
   restartKubelet,
   stopApiServer,
+  stopWorkloadContainer,
+  workloadContainers,
 } from '../../simulator/index.ts';
 import type { Boot } from './boot.ts';
 import { differenceOf } from './difference.ts';
@@ -81,7 +85,8 @@ export const MACHINE_ROUTES: readonly Route<Session>[] = [
   }),
   unary(MachineServiceService.restart, ({ boot }: Session, { namespace, id }, call) => {
     if (namespace === 'k8s.io') {
-      answering(() => stopApiServer(boot.lab.world, boot.machine, id));
+      const stop = namesApiServer(id) ? stopApiServer : stopWorkloadContainer;
+      answering(() => stop(boot.lab.world, boot.machine, id));
       boot.lab.changed();
       return { messages: [{ metadata: undefined }] };
     }
@@ -203,8 +208,9 @@ function serviceInfo(record: ServiceRecord): ServiceInfo {
   };
 }
 
-function containers({ machine }: Session['boot']) {
-  return containersOf(machine).map(({ id, podId, name, image, pid, status, podUid: uid = '' }) => {
+function containers({ lab, machine }: Session['boot']) {
+  const all = [...containersOf(machine), ...containerStatusesOf(workloadContainers(lab.world, machine))];
+  return all.map(({ id, podId, name, image, pid, status, podUid: uid = '' }) => {
     return { namespace: 'k8s.io', id, podId, name, image, pid, status, networkNamespace: '', internalId: '', uid };
   });
 }

@@ -1,5 +1,8 @@
-import { type KubeObject, type PodObject, parseTime, toTime } from '../../../pkg/kube/index.ts';
+import { type KubeObject, type PodObject, toTime } from '../../../pkg/kube/index.ts';
+import { type EmptyDir, mountsOf, volumesOf } from '../empty-dirs.ts';
+import { INIT_MS, promptSync, TOKEN_VOLUME } from '../kubelet-volumes.ts';
 import type { Running, SimMachine } from '../machine.ts';
+import { runtimeIdOf } from '../pod-containers.ts';
 import { containerId } from '../talos-answers.ts';
 import type { SimPod } from '../workloads.ts';
 import type { World } from '../world.ts';
@@ -138,7 +141,10 @@ function podObject(world: World, pod: SimPod): PodObject {
     node,
     startedAt,
     leavingAt,
-    template: pod.markedAt ?? pod.template,
+    template: pod.template,
+    annotations: pod.annotations,
+    emptyDirs: pod.emptyDirs,
+    restart: pod.restart,
     failedAt: pod.failedAt,
     ready: world.kubernetes.workloads.isHealthy(world, pod),
     isFinished: world.kubernetes.workloads.finished.has(pod),
@@ -160,6 +166,9 @@ interface PodFacts extends Omit<SimPod, 'leaving' | 'leavingAt' | 'failedAt'> {
 
 const podOf = sharedByAll((pod: PodFacts): PodObject => {
   const owner = pod.owner === 'Deployment' ? 'ReplicaSet' : pod.owner;
+  const inherited =
+    pod.template === undefined ? undefined : { 'kubectl.kubernetes.io/restartedAt': toTime(pod.template) };
+  const annotations = pod.annotations ?? inherited;
   return {
     metadata: {
       name: pod.name,
@@ -168,7 +177,7 @@ const podOf = sharedByAll((pod: PodFacts): PodObject => {
       resourceVersion: '1',
       creationTimestamp: toTime(pod.startedAt),
       labels: labelsOf(pod.app),
-      ...(pod.template !== undefined && { annotations: { 'kubectl.kubernetes.io/restartedAt': toTime(pod.template) } }),
+      ...(annotations && { annotations }),
       ownerReferences: [{ apiVersion: 'apps/v1', kind: owner, name: pod.app, uid: `set-${pod.app}`, controller: true }],
       ...(pod.leavingAt !== undefined && {
         deletionTimestamp: toTime(pod.leavingAt + GRACE_SECONDS * 1_000),
@@ -178,11 +187,29 @@ const podOf = sharedByAll((pod: PodFacts): PodObject => {
     spec: {
       ...(pod.node === undefined ? {} : { nodeName: pod.node }),
       volumes: VOLUMES,
-      ...specOf(pod.app, {}),
+      ...specOf(pod.app, pod.emptyDirs ? specWith(pod.app, pod.emptyDirs) : {}),
     },
     status: podStatus(pod),
   };
 });
+
+const hasInit = (emptyDirs: readonly EmptyDir[] = []): boolean => emptyDirs.some(({ holds }) => holds === 'init-file');
+
+/** The volumes and containers of a pod with emptyDirs. */
+function specWith(app: string, emptyDirs: readonly EmptyDir[]): object {
+  const token = { name: TOKEN_VOLUME, mountPath: '/var/run/secrets/kubernetes.io/serviceaccount', readOnly: true };
+  const container = { ...containersOf(app)[0], volumeMounts: [token, ...mountsOf(emptyDirs)] };
+  return {
+    volumes: [...VOLUMES, ...volumesOf(emptyDirs)],
+    containers: [container],
+    ...(hasInit(emptyDirs) && { initContainers: [{ ...container, name: 'init' }] }),
+  };
+}
+
+function initStatus({ startedAt }: PodFacts) {
+  const times = { startedAt: toTime(startedAt - INIT_MS), finishedAt: toTime(startedAt) };
+  return { name: 'init', ready: true, restartCount: 0, state: { terminated: { exitCode: 0, ...times } } };
+}
 
 function podStatus(pod: PodFacts): NonNullable<PodObject['status']> & object {
   const { hostIP, ready } = pod;
@@ -198,16 +225,19 @@ function podStatus(pod: PodFacts): NonNullable<PodObject['status']> & object {
       containerStatuses: [{ name: pod.app, restartCount: 1, state: waiting('CrashLoopBackOff') }],
     };
   }
+  const restarts = pod.restart?.count ?? 0;
   return {
     phase: 'Running',
     conditions: conditionsOf(ready),
     startTime: startedAt,
     ...addressesOf(pod, hostIP),
+    ...(hasInit(pod.emptyDirs) && { initContainerStatuses: [initStatus(pod)] }),
     containerStatuses: [
       {
         name: pod.app,
-        ...{ ready, started: ready, restartCount: 0, image: imageOf(pod.app) },
-        state: { running: { startedAt } },
+        ...{ ready, started: ready, restartCount: restarts, image: imageOf(pod.app) },
+        ...(pod.emptyDirs && { containerID: `containerd://${runtimeIdOf(pod.uid, 0, restarts)}` }),
+        state: { running: { startedAt: toTime(pod.restart?.at ?? pod.startedAt) } },
       },
     ],
   };
@@ -221,7 +251,7 @@ function addressesOf({ uid, owner, network }: PodFacts, hostIP: string): object 
 
 const VOLUMES = frozen([
   {
-    name: 'token',
+    name: TOKEN_VOLUME,
     projected: {
       sources: [
         { serviceAccountToken: { expirationSeconds: 3_607, path: 'token' } },
@@ -310,10 +340,12 @@ export const PODS: Resource = {
     wide('Readiness Gates', () => '<none>'),
   ],
   list: podObjects,
-  // Store the pod's `restartedAt` annotation, and ignore the rest of the update.
+  // Store the pod's annotations, and ignore the rest of the update.
   update(world, { before, after }) {
     const pod = simulated(world, before);
-    if (pod !== undefined) pod.markedAt = parseTime(after.metadata.annotations?.['kubectl.kubernetes.io/restartedAt']);
+    if (pod === undefined) return undefined;
+    pod.annotations = after.metadata.annotations ?? {};
+    promptSync(world, pod);
     return undefined;
   },
   remove(world, { object, force }) {

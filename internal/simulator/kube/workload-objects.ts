@@ -1,4 +1,5 @@
 import { type Condition, type KubeObject, parseTime, toTime, type WorkloadObject } from '../../../pkg/kube/index.ts';
+import { mountsOf, volumesOf } from '../empty-dirs.ts';
 import type { SimDeployment, SimPod } from '../workloads.ts';
 import type { World } from '../world.ts';
 import { AGE_COLUMN, column, NAME_COLUMN, wide } from './columns.ts';
@@ -15,7 +16,11 @@ function restartedAt(object: KubeObject): number | undefined {
   return parseTime(annotations?.[RESTARTED_AT]);
 }
 
-function templateOf(app: string, restarted: number | undefined, hostPort = false): object {
+function templateOf(
+  app: string,
+  restarted: number | undefined,
+  { hostPort, emptyDirs }: Partial<SimDeployment> = {},
+): object {
   const annotations = restarted === undefined ? {} : { annotations: { [RESTARTED_AT]: toTime(restarted) } };
   return {
     metadata: { labels: podLabels(app), ...annotations },
@@ -25,8 +30,10 @@ function templateOf(app: string, restarted: number | undefined, hostPort = false
           name: app,
           image: `example.com/${app}:1.0.0`,
           ...(hostPort && { ports: [{ containerPort: 80, hostPort: 80 }] }),
+          ...(emptyDirs && { volumeMounts: mountsOf(emptyDirs) }),
         },
       ],
+      ...(emptyDirs && { volumes: volumesOf(emptyDirs) }),
     },
   };
 }
@@ -46,12 +53,13 @@ export function deploymentObject(world: World, deployment: SimDeployment): Workl
       generation,
       creationTimestamp: toTime(BORN_AT),
       labels: podLabels(name),
+      ...(deployment.annotations && { annotations: deployment.annotations }),
     },
     spec: {
       replicas,
       selector: { matchLabels: { app: name } },
       strategy: { type: 'RollingUpdate' },
-      template: templateOf(name, deployment.restartedAt, deployment.hostPort),
+      template: templateOf(name, deployment.restartedAt, deployment),
     },
     status: {
       observedGeneration: generation,
@@ -72,7 +80,9 @@ const availability = (isAvailable: boolean): Condition => ({
 function updateDeployment(world: World, { before, after }: Write): undefined {
   const deployment = world.kubernetes.workloads.deployments.find(({ name }) => name === before.metadata.name);
   const at = restartedAt(after);
-  if (deployment === undefined || at === undefined || at === deployment.restartedAt) return;
+  if (deployment === undefined) return;
+  deployment.annotations = after.metadata.annotations;
+  if (at === undefined || at === deployment.restartedAt) return;
   deployment.restartedAt = at;
   deployment.generation += 1;
   world.trace(`${deployment.name} restarted`);
@@ -93,7 +103,7 @@ const selectorOf = (object: KubeObject): string =>
     .join(',');
 const WIDE = [wide('Containers', containersOf), wide('Images', imagesOf), wide('Selector', selectorOf)];
 
-/** The Deployments of the simulated cluster. An update can request a restart, and its other changes are ignored. */
+/** The simulated Deployments. An update can annotate one or request a restart, and its other changes are ignored. */
 export const DEPLOYMENTS: Resource = {
   group: 'apps',
   version: 'v1',

@@ -1,11 +1,13 @@
-import { stopApiServer } from '../../../internal/simulator/api-server-stop.ts';
+import { namesApiServer, stopApiServer } from '../../../internal/simulator/api-server-stop.ts';
 import { controllerLogOf } from '../../../internal/simulator/controller-log.ts';
+import type { Entry } from '../../../internal/simulator/empty-dirs.ts';
 import { etcdSnapshot } from '../../../internal/simulator/etcd-contents.ts';
 import { etcdCommandLine } from '../../../internal/simulator/etcd-disk.ts';
 import { discoveredBy, isRouted, peersOf, restartApid } from '../../../internal/simulator/join.ts';
 import { shared, sharedByAll } from '../../../internal/simulator/kube/shared.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
+import { caFileOf, listEmptyDir, PODS_DIRECTORY } from '../../../internal/simulator/pod-volumes.ts';
 import { ENCRYPTION_FILE, encryptionFileOf, tokenFileOf } from '../../../internal/simulator/server-keys.ts';
 import {
   applyConfiguration,
@@ -47,7 +49,7 @@ import type { Read, Request } from './call-log.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { resourceOf } from './kept-resources.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
-import { POD_CONTAINERS } from './pod-containers.ts';
+import { podsOf } from './pod-containers.ts';
 import { AUDIT_LOG_FILE, AUDIT_POLICY, AUDIT_POLICY_FILE, apidLogOf, auditLogAt } from './quiet-logs.ts';
 import { stockOf } from './stock.ts';
 import { refusalForTime } from './validity.ts';
@@ -198,6 +200,15 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     });
   }
 
+  /** A List call for the regular files below a directory, and the entries that Talos cannot read. */
+  function regularFiles(root: string, call: CallOptions | undefined): Promise<Entry[]> {
+    return read('List', call, (machine) =>
+      root.startsWith(PODS_DIRECTORY)
+        ? listEmptyDir(world, podsOf(world).volumes(machine), { root, types: ['file'] })
+        : [],
+    );
+  }
+
   const unsupported = (call: string) => (): never => {
     throw fail(call, 'unsupported', 'the simulated machine does not have this call');
   };
@@ -246,10 +257,9 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         restartApid(world, machine);
       }),
     stopContainer(id, call) {
-      const pods = POD_CONTAINERS.get(world);
-      return pods === undefined || id.startsWith('kube-system/')
+      return namesApiServer(id)
         ? change('Restart kube-apiserver', call, (machine) => stopApiServer(world, machine, id))
-        : change('Restart container', call, (machine) => pods.stop(machine, id));
+        : change('Restart container', call, (machine) => podsOf(world).stop(machine, id));
     },
     commandLines: (call) => read('Processes', call, ({ plane }) => (plane ? [etcdCommandLine(world)] : [])),
     etcd: {
@@ -274,8 +284,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     bootId: (call) => read('Get BootIDs', call, (machine) => machine.bootId),
     containers: (call) =>
       read('Containers', call, (machine) => {
-        const pods = POD_CONTAINERS.get(world)?.list(machine);
-        return pods ? [...containersOf(machine), ...pods] : containersOf(machine);
+        const pods = podsOf(world).list(machine);
+        return pods.length > 0 ? [...containersOf(machine), ...pods] : containersOf(machine);
       }),
     get: <Spec>({ type, namespace, id = '' }: ResourceKind<Spec>, call?: CallOptions & { readonly id?: string }) =>
       read(nameOfGet(type), call, (machine) => {
@@ -301,7 +311,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         if (ETCD_LEAF_FILE.test(path) && machine.plane !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
         }
-        const text = kubernetesFileOf(machine, path);
+        const text = kubernetesFileOf(machine, path) ?? caFileOf(podsOf(world).volumes(machine), path);
         if (text !== undefined) return Buffer.from(text);
         const { clientIssuer } = machine.kubelet;
         if (path === KUBELET_CLIENT_FILE && clientIssuer !== undefined) {
@@ -315,7 +325,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       }),
     events: unsupported('Events'),
     logs: {
-      files: (_directory, call) => read('List', call, () => []),
+      files: async (root, call) => (await regularFiles(root, call)).filter(({ error }) => error === undefined),
       async *file(path, call) {
         if (path !== AUDIT_LOG_FILE) unsupported('Copy')();
         yield Buffer.from(await read('Copy', call, () => auditLogAt(world.clock.now())));

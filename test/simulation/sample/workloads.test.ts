@@ -151,7 +151,9 @@ describe('pods in a Kubernetes CA rotation', () => {
       expect([result.end, fewest]).toEqual(['done', 1]);
       expect(result.calls.filter((call) => call.includes('eviction'))).toHaveLength(evictions);
       expect(deployments.find(({ name }) => name === 'web')?.restartedAt).toBeUndefined();
-      expect(pods.filter(({ app, markedAt }) => app === 'web' && markedAt !== undefined)).toHaveLength(replicas);
+      expect(
+        pods.filter(({ app, annotations }) => app === 'web' && annotations?.['kubectl.kubernetes.io/restartedAt']),
+      ).toHaveLength(replicas);
       expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
     },
   );

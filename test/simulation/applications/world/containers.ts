@@ -1,9 +1,13 @@
 // The containers of the applications' pods, as the container runtime and Talos see them.
-import { hash } from 'node:crypto';
-import type { SimMachine } from '../../../../internal/simulator/index.ts';
-import { Refusal } from '../../../../internal/simulator/talos-answers.ts';
-import type { ContainerStatus } from '../../../../pkg/talos/index.ts';
+import { type SimMachine, volumesOn } from '../../../../internal/simulator/index.ts';
+import {
+  containerStatusesOf,
+  containerToStop,
+  type PodContainer,
+  runtimeIdOf,
+} from '../../../../internal/simulator/pod-containers.ts';
 import type { PodContainers } from '../../ports/pod-containers.ts';
+import { findVolumes } from './empty-dirs.ts';
 import { NAMESPACE, type Pod, type Run, type Site, type Stop, type StopCause } from './model.ts';
 import { disconnect, SIDECAR_MS, startClients } from './programs.ts';
 
@@ -26,9 +30,9 @@ export function restartCountOf(pod: Pod, container: number): number {
   return pod.restarts + stopsOf(pod, container).filter(({ restartedAt }) => restartedAt !== undefined).length;
 }
 
-/** The runtime's ID for one of a container's starts, by default the latest. */
-export function containerIdOf(pod: Pod, container: number, restarts = restartCountOf(pod, container)): string {
-  return hash('sha256', `${pod.uid}/${container}/${restarts}`);
+/** The runtime's ID for a container's latest start. */
+export function containerIdOf(pod: Pod, container: number): string {
+  return runtimeIdOf(pod.uid, container, restartCountOf(pod, container));
 }
 
 export function startOf(pod: Pod, container: number): number {
@@ -41,37 +45,27 @@ function isRunning(pod: Pod, container: number): boolean {
   return pod.run.restartsAt === undefined && (stop === undefined || stop.restartedAt !== undefined);
 }
 
-/** A pod's containers. The runtime keeps the one that each has replaced. */
-function listed(pod: Pod): { readonly container: number; readonly status: ContainerStatus }[] {
-  const podId = `${NAMESPACE}/${pod.name}`;
-  return pod.app.spec.containers.flatMap((_, container) => {
-    const [name, latest] = [`c${container}`, restartCountOf(pod, container)];
-    return (latest > 0 ? [latest - 1, latest] : [latest]).map((restarts) => {
-      const id = `${podId}:${name}:${containerIdOf(pod, container, restarts).slice(0, 12)}`;
-      const status = restarts === latest && isRunning(pod, container) ? 'CONTAINER_RUNNING' : 'CONTAINER_EXITED';
-      return { container, status: { id, podId, name, image: name, pid: 0, status, sandbox: false } };
-    });
-  });
+function containersOn({ apps }: Site, { name, boot }: SimMachine): (PodContainer & { readonly of: Pod })[] {
+  const pods = apps.flatMap((app) => app.pods).filter(({ node, run }) => node === name && run?.boot === boot);
+  return pods.flatMap((pod) =>
+    pod.app.spec.containers.map((_, index) => ({
+      ...{ of: pod, pod: { namespace: NAMESPACE, name: pod.name, uid: pod.uid }, name: `c${index}`, index },
+      ...{ restarts: restartCountOf(pod, index), isRunning: isRunning(pod, index) },
+    })),
+  );
 }
 
-function sandboxOf({ name, uid }: Pod): ContainerStatus {
-  const id = `${NAMESPACE}/${name}`;
-  return { id, podId: id, name, image: 'pause', pid: 0, status: 'SANDBOX_READY', sandbox: true, podUid: uid };
+/** Talos's Restart call, for a container such as `apps/alder-0:c0:ID`. */
+export function restartThroughTalos(site: Site, machine: SimMachine, id: string, cause: StopCause): void {
+  const found = containerToStop(containersOn(site, machine), id);
+  if (found) stopContainer(site, found.of, found.index, cause);
 }
 
 export function createPodContainers(site: Site): PodContainers {
-  const podsOn = ({ name, boot }: SimMachine): Pod[] =>
-    site.apps.flatMap(({ pods }) => pods).filter(({ node, run }) => node === name && run?.boot === boot);
   return {
-    list: (machine) => podsOn(machine).flatMap((pod) => [sandboxOf(pod), ...listed(pod).map(({ status }) => status)]),
-    stop(machine, id) {
-      for (const pod of podsOn(machine)) {
-        const found = listed(pod).find(({ status }) => status.id === id);
-        if (found?.status.status === 'CONTAINER_RUNNING') stopContainer(site, pod, found.container, 'restart in place');
-        if (found) return;
-      }
-      throw new Refusal('refused', `container "${id}" not found`);
-    },
+    list: (machine) => containerStatusesOf(containersOn(site, machine)),
+    stop: (machine, id) => restartThroughTalos(site, machine, id, 'restart in place'),
+    volumes: (machine) => (uid) => volumesOn(site.world, machine)(uid) ?? findVolumes(site, machine, uid),
   };
 }
 

@@ -10,7 +10,8 @@ export function control(site: Site, app: App, now: number): void {
   const { overQuota } = app;
   app.overQuota = undefined;
   if (app.spec.kind === 'Deployment') controlDeployment(site, app, now);
-  else controlSlots(site, app, now);
+  else if (app.spec.kind !== 'Pod') controlSlots(site, app, now);
+  else while (app.created < app.replicas) create(app, 0, now, `${app.created}`);
   // A condition keeps its first message for as long as it holds.
   app.overQuota &&= overQuota ?? app.overQuota;
   for (const pod of livePods(app)) if (pod.node === undefined) schedule(site, pod);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
 import { readMachineConfig } from '../../../../pkg/machineconfig/index.ts';
@@ -179,6 +180,7 @@ export function start(site: Site, pod: Pod, machine: SimMachine, startedAt: numb
     token: tokenFor(pod, server.plane?.apiServer.tokenKeys?.issuer, startedAt),
     ca: site.world.kubernetes.rootCas.get(NAMESPACE) ?? '',
     syncedAt: startedAt,
+    annotations: pod.annotations,
     kubelet: machine.kubelet.tokens?.instance,
   };
   const clients = startClients(site, pod.app, files, startedAt);
@@ -189,12 +191,13 @@ export function start(site: Site, pod: Pod, machine: SimMachine, startedAt: numb
   causeDemand(site, pod);
 }
 
-/** Updates the token and `ca.crt`. A kubelet that has restarted does both at once. */
+/** Updates the token and `ca.crt`. A kubelet that has restarted does both at once, and a changed pod does not wait. */
 function project(site: Site, pod: Pod, machine: SimMachine, files: Files): void {
   const now = site.world.clock.now();
   const { tokens } = machine.kubelet;
   const isNewKubelet = tokens !== undefined && tokens.instance !== files.kubelet;
-  const server = now - files.syncedAt >= SYNC_MS ? upstreamOf(site, machine) : undefined;
+  const isDue = now - files.syncedAt >= SYNC_MS || !isDeepStrictEqual(files.annotations, pod.annotations);
+  const server = isDue ? upstreamOf(site, machine) : undefined;
   if (isNewKubelet) files.token = tokenFor(pod, signerIn(tokens.config), now);
   else if (server === undefined) return;
   else if (now - files.token.issuedAt >= RENEWAL_MS)
@@ -202,4 +205,5 @@ function project(site: Site, pod: Pod, machine: SimMachine, files: Files): void 
   files.kubelet = tokens?.instance;
   files.ca = site.world.kubernetes.rootCas.get(NAMESPACE) ?? '';
   files.syncedAt = now;
+  files.annotations = pod.annotations;
 }

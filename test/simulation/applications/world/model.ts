@@ -1,4 +1,4 @@
-import type { Mint, Random, SimMachine, World } from '../../../../internal/simulator/index.ts';
+import type { EmptyDir, Mint, Random, SimMachine, World } from '../../../../internal/simulator/index.ts';
 import type { AuditLog } from './audit-log.ts';
 
 export const NAMESPACE = 'apps';
@@ -22,8 +22,8 @@ export interface ClientSpec {
 
 export interface AppSpec {
   readonly name: string;
-  /** A Database is a custom resource whose operator creates the pods. */
-  readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'Database';
+  /** A Database is a custom resource whose operator creates the pods. Nothing recreates a Pod. */
+  readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'Database' | 'Pod';
   /** Ignored for a DaemonSet. */
   readonly replicas: number;
   readonly startSeconds: number;
@@ -40,6 +40,12 @@ export interface AppSpec {
   readonly sidecars?: number;
   /** The name of an emptyDir that each pod mounts, in place of any claim. `db` holds a database, and `cache` nothing. */
   readonly emptyDir?: 'db' | 'cache';
+  /** Any other emptyDirs, which also take the place of a claim. An `init-file` needs `initSeconds`. */
+  readonly emptyDirs?: readonly EmptyDir[];
+  /** Whether each pod mounts a claim, and how, even beside an emptyDir. */
+  readonly claim?: 'writable' | 'read-only';
+  /** Whether each pod also mounts the ConfigMap `kube-root-ca.crt`, as a volume of its own. */
+  readonly mountsRootCa?: boolean;
   readonly hasRole?: boolean;
   /** Whether a DaemonSet mounts the kubelet's directory of CSI plugins. */
   readonly isCsiPlugin?: boolean;
@@ -98,6 +104,8 @@ export interface Files {
   token: Token;
   ca: string;
   syncedAt: number;
+  /** The pod's annotations at that sync. The kubelet syncs a pod as soon as it sees a change. */
+  annotations: Pod['annotations'];
   /** The kubelet process that requested the token. */
   kubelet: number | undefined;
 }

@@ -1,7 +1,9 @@
 // The Kubernetes objects of an application.
+import { mountsOf, volumesOf } from '../../../../internal/simulator/empty-dirs.ts';
 import { WORLD_START } from '../../../../internal/simulator/index.ts';
 import { type NodeObject, toMicroTime, toTime } from '../../../../pkg/kube/index.ts';
 import { containerIdOf, lastStopOf, restartCountOf, startOf } from './containers.ts';
+import { emptyDirsOf, ROOT_CA_VOLUME, TOKEN_VOLUME } from './empty-dirs.ts';
 import {
   type App,
   desiredHealthy,
@@ -24,9 +26,9 @@ const CREATED = toTime(WORLD_START - 2 * 86_400_000);
 
 const PREEMPTED = { type: 'DisruptionTarget', status: 'True', reason: 'PreemptionByScheduler' };
 
-const TOKEN_MOUNT = { name: 'kube-api-access', mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' };
-const TOKEN_VOLUME = {
-  name: TOKEN_MOUNT.name,
+const TOKEN_MOUNT = { name: TOKEN_VOLUME, mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' };
+const PROJECTED = {
+  name: TOKEN_VOLUME,
   projected: {
     sources: [
       { serviceAccountToken: { expirationSeconds: 3_607, path: 'token' } },
@@ -34,6 +36,8 @@ const TOKEN_VOLUME = {
     ],
   },
 };
+
+const ROOT_CA = { name: ROOT_CA_VOLUME, configMap: { name: 'kube-root-ca.crt' } };
 
 const CSI_VOLUME = { name: 'plugins', hostPath: { path: '/var/lib/kubelet/csi-plugins' } };
 
@@ -44,11 +48,18 @@ function metadataOf(name: string, more: object = {}) {
 }
 
 function ownedBy(kind: string, name: string) {
+  if (kind === 'Pod') return undefined;
   const apiVersion = kind === 'Database' ? `${OPERATOR_GROUP}/v1` : 'apps/v1';
   return { ownerReferences: [{ apiVersion, kind, name, uid: `uid-${name}`, controller: true }] };
 }
 
-const hasClaims = ({ spec }: App): boolean => !spec.emptyDir && (isStateful(spec) || spec.detachSeconds !== undefined);
+/** Beside emptyDirs, a claim leaves the name `data` to one of them. */
+const claimVolume = ({ spec }: App): string => (spec.claim ? 'claim' : 'data');
+
+function hasClaims({ spec }: App): boolean {
+  if (emptyDirsOf(spec).length > 0 || spec.claim) return spec.claim !== undefined;
+  return isStateful(spec) || spec.detachSeconds !== undefined;
+}
 
 /** Splits what each container has into that of the ordinary containers, and that of the native sidecars. */
 function byKind<T>({ spec }: App, each: (index: number) => T): [T[], T[]] {
@@ -63,7 +74,14 @@ const requesting = (size: number) =>
   size > 0 && { resources: { requests: { memory: Number.isInteger(size) ? `${size}Gi` : `${size * 1_024}Mi` } } };
 
 function podSpecOf(app: App) {
-  const { name, containers, onControlPlanes, placement, past, initSeconds, priority, emptyDir } = app.spec;
+  const { name, containers, onControlPlanes, placement, past, initSeconds, priority, claim, mountsRootCa } = app.spec;
+  const emptyDirs = emptyDirsOf(app.spec);
+  const mounts = [
+    ...mountsOf(emptyDirs),
+    ...(claim ? [{ name: claimVolume(app), mountPath: '/claim', readOnly: claim === 'read-only' }] : []),
+    ...(mountsRootCa ? [{ name: ROOT_CA_VOLUME, mountPath: '/etc/root-ca' }] : []),
+  ];
+  const written = mountsOf(emptyDirs.filter(({ holds }) => holds === 'init-file'));
   const share = requesting(memoryOf(app.spec) / containers.length);
   const apart = [{ labelSelector: selectorOf(app), topologyKey: HOSTNAME }];
   const [ordinary, sidecars] = byKind(app, (index) => ({
@@ -71,10 +89,10 @@ function podSpecOf(app: App) {
     image: `example.com/${name}-${index}:1`,
     ...share,
     ...(past !== 'crash-loop' && { readinessProbe: { httpGet: { port: 8_080 + index } } }),
-    volumeMounts: emptyDir && index === 0 ? [{ name: emptyDir, mountPath: `/${emptyDir}` }] : [],
+    volumeMounts: index === 0 ? mounts : [],
   }));
   const initContainers = [
-    ...(initSeconds ? [{ name: 'init', image: `example.com/${name}-init:1`, ...share, volumeMounts: [] }] : []),
+    ...(initSeconds ? [{ name: 'init', image: `example.com/${name}-init:1`, ...share, volumeMounts: written }] : []),
     ...sidecars.map((each) => ({ ...each, restartPolicy: 'Always' })),
   ];
   return {
@@ -84,7 +102,7 @@ function podSpecOf(app: App) {
     terminationGracePeriodSeconds: graceOf(app),
     ...(initContainers.length > 0 && { initContainers }),
     containers: ordinary,
-    volumes: emptyDir ? [{ name: emptyDir, emptyDir: {} }] : [],
+    volumes: [...volumesOf(emptyDirs), ...(mountsRootCa ? [ROOT_CA] : [])],
     ...(onControlPlanes && { nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } }),
     ...(placement === 'pinned' && { nodeSelector: { [HOSTNAME]: PINNED_NODE } }),
     ...(placement === 'apart' && {
@@ -115,7 +133,7 @@ export function podObject(pod: Pod) {
   const isOfSet = app.spec.kind === 'Deployment';
   const spec = podSpecOf(app);
   const claimName = `data-${app.spec.name}-${pod.slot ?? 0}`;
-  const claims = hasClaims(app) ? [{ name: 'data', persistentVolumeClaim: { claimName } }] : [];
+  const claims = hasClaims(app) ? [{ name: claimVolume(app), persistentVolumeClaim: { claimName } }] : [];
   return {
     metadata: metadataOf(name, {
       uid,
@@ -133,7 +151,7 @@ export function podObject(pod: Pod) {
       ...(pod.node !== undefined && { nodeName: pod.node }),
       ...(spec.initContainers && { initContainers: spec.initContainers.map(withToken) }),
       containers: spec.containers.map(withToken),
-      volumes: [TOKEN_VOLUME, ...(app.spec.isCsiPlugin ? [CSI_VOLUME] : []), ...claims, ...spec.volumes],
+      volumes: [PROJECTED, ...(app.spec.isCsiPlugin ? [CSI_VOLUME] : []), ...claims, ...spec.volumes],
     },
     status: podStatus(pod),
   };
@@ -232,7 +250,7 @@ export function workloadObject(app: App) {
       ...(spec.kind !== 'DaemonSet' && { replicas }),
       ...(spec.kind === 'StatefulSet' && {
         podManagementPolicy: isOrdered(spec) ? 'OrderedReady' : 'Parallel',
-        ...(hasClaims(app) && { volumeClaimTemplates: [{ metadata: { name: 'data' } }] }),
+        ...(hasClaims(app) && { volumeClaimTemplates: [{ metadata: { name: claimVolume(app) } }] }),
       }),
       [spec.kind === 'Deployment' ? 'strategy' : 'updateStrategy']: { type: spec.strategy ?? 'RollingUpdate' },
       selector: selectorOf(app),
