@@ -21,7 +21,7 @@ async function aPod(emptyDirs: EmptyDir[]) {
     client,
     volumes,
     api,
-    files: (name: string) => client.logs.files(`${volumes}empty-dir/${name}`),
+    files: (name: string) => Array.fromAsync(client.filesBelow(`${volumes}empty-dir/${name}`)),
   };
 }
 
@@ -32,19 +32,22 @@ describeReal("a pod's volumes in a lab", { loopback: true }, () => {
       { name: 'config', holds: 'init-file' },
       { name: 'work', holds: 'nothing' },
       { name: 'broken', holds: 'unlistable' },
+      { name: 'damaged', holds: 'unreadable' },
     ]);
     const finishedAt = Date.parse(api('GET').status.initContainerStatuses[0].state.terminated.finishedAt);
-    const ages = async (name: string) => (await files(name)).map((each) => [each.name, each.modifiedAt > finishedAt]);
+    const ages = async (name: string) =>
+      (await files(name)).map((each) => [each.size > 0, each.modifiedAt > finishedAt]);
 
     expect(await ages('data')).toEqual([
-      ['lock', true],
-      ['wal/00000000', true],
+      [false, true],
+      [true, true],
     ]);
-    expect(await ages('config')).toEqual([['config.yaml', false]]);
+    expect(await ages('config')).toEqual([[true, false]]);
     expect(await files('work')).toEqual([]);
     await expect(files('broken')).rejects.toThrow('input/output error');
+    await expect(files('damaged')).rejects.toThrow('wal: input/output error');
     await expect(files('other')).rejects.toThrow('no such file or directory');
-    expect(world.listings).toHaveLength(5);
+    expect(world.listings).toHaveLength(6);
   });
 
   it('keeps the files through a restart of the container, and not through a reboot', async () => {

@@ -1,13 +1,12 @@
 import { namesApiServer, stopApiServer } from '../../../internal/simulator/api-server-stop.ts';
 import { controllerLogOf } from '../../../internal/simulator/controller-log.ts';
-import type { Entry } from '../../../internal/simulator/empty-dirs.ts';
 import { etcdSnapshot } from '../../../internal/simulator/etcd-contents.ts';
 import { etcdCommandLine } from '../../../internal/simulator/etcd-disk.ts';
 import { discoveredBy, isRouted, peersOf, restartApid } from '../../../internal/simulator/join.ts';
 import { shared, sharedByAll } from '../../../internal/simulator/kube/shared.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import { caFileOf, listEmptyDir, PODS_DIRECTORY } from '../../../internal/simulator/pod-volumes.ts';
+import { caFileOf, listEmptyDir } from '../../../internal/simulator/pod-volumes.ts';
 import { ENCRYPTION_FILE, encryptionFileOf, tokenFileOf } from '../../../internal/simulator/server-keys.ts';
 import {
   applyConfiguration,
@@ -200,15 +199,6 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     });
   }
 
-  /** A List call for the regular files below a directory, and the entries that Talos cannot read. */
-  function regularFiles(root: string, call: CallOptions | undefined): Promise<Entry[]> {
-    return read('List', call, (machine) =>
-      root.startsWith(PODS_DIRECTORY)
-        ? listEmptyDir(world, podsOf(world).volumes(machine), { root, types: ['file'] })
-        : [],
-    );
-  }
-
   const unsupported = (call: string) => (): never => {
     throw fail(call, 'unsupported', 'the simulated machine does not have this call');
   };
@@ -323,9 +313,17 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         }
         throw fail('Read', 'not-found', `open ${path}: no such file or directory`);
       }),
+    async *filesBelow(root, call) {
+      const list = (machine: SimMachine) =>
+        listEmptyDir(world, podsOf(world).volumes(machine), { root, types: ['file'] });
+      for (const { name: path, size, modifiedAt, error } of await read('List', call, list)) {
+        if (error !== undefined) throw fail('List', 'refused', `open ${root}/${path}: ${error}`);
+        yield { size, modifiedAt };
+      }
+    },
     events: unsupported('Events'),
     logs: {
-      files: async (root, call) => (await regularFiles(root, call)).filter(({ error }) => error === undefined),
+      files: (_directory, call) => read('List', call, () => []),
       async *file(path, call) {
         if (path !== AUDIT_LOG_FILE) unsupported('Copy')();
         yield Buffer.from(await read('Copy', call, () => auditLogAt(world.clock.now())));
