@@ -3,7 +3,17 @@ import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { toTime } from '../../../pkg/kube/index.ts';
 import { stopContainer } from './world/containers.ts';
 import { deletePod } from './world/kubelet.ts';
-import { type App, isOrdered, isOut, isSick, livePods, type Site, servingCount } from './world/model.ts';
+import {
+  type App,
+  isOrdered,
+  isOut,
+  isSick,
+  livePods,
+  type Pod,
+  SAFE_TO_EVICT,
+  type Site,
+  servingCount,
+} from './world/model.ts';
 
 export function pass({ world: { clock } }: Site, seconds: number): Promise<void> {
   return clock.run(clock.sleep(seconds * 1_000));
@@ -38,10 +48,16 @@ export function rolloutRestart({ world, tell }: Site, app: App): void {
 }
 
 /** Gives a workload the skip annotation. Ichor does not read a custom resource, so that one's pods get it. */
-export function annotate({ tell }: Site, app: App): void {
-  tell(`the owner annotates ${app.spec.name}`);
+export function annotate({ tell }: Site, app: App, value = 'true'): void {
+  tell(`the owner annotates ${app.spec.name} with ${value}`);
   for (const each of app.spec.kind === 'Database' ? app.pods : [app])
-    each.annotations = { ...each.annotations, [SKIP_RESTART_ANNOTATION]: 'true' };
+    each.annotations = { ...each.annotations, [SKIP_RESTART_ANNOTATION]: value };
+}
+
+/** Gives up what these pods keep in their emptyDirs. */
+export function giveUp({ tell }: Site, pods: readonly Pod[]): void {
+  tell(`the owner gives up the data of ${pods.map(({ name }) => name).join(', ')}`);
+  for (const pod of pods) pod.annotations = { ...pod.annotations, [SAFE_TO_EVICT]: 'true' };
 }
 
 /** After the printed 90 s, makes the running programs read `ca.crt` again, as Vault's plugin reload does. */

@@ -9,6 +9,7 @@ import { type Block, type Check, type Fail, names, rowOf, type Scene, type Statu
 import {
   annotate,
   awaitStart,
+  giveUp,
   heal,
   makeRoom,
   pass,
@@ -17,6 +18,7 @@ import {
   restartContainers,
   rolloutRestart,
 } from './hands.ts';
+import { podsToGiveUp, skipValueIn } from './printed.ts';
 import type { Scenario } from './scenario.ts';
 import { type Result, type Terminal, TIMEOUT_SECONDS } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
@@ -72,14 +74,25 @@ export async function rotate(session: Session): Promise<boolean> {
     if (result.code === EXIT_CODES.timeout.code) await pass(site, RERUN_SECONDS);
     else if (result.code === EXIT_CODES.detached.code) {
       if (!(await react(session, habits))) return false;
-    } else if (result.code !== undefined) {
-      for (const check of session.checks) check.helped?.({ message: lastWords(result) });
-      if (await repairNode(session, result.stdout + result.stderr)) continue;
-      fail('W4 the rotation runs', lastWords(result));
-      return false;
-    }
+    } else if (result.code !== undefined && !(await answerRefusal(session, result))) return false;
   }
   fail('W4 the remedies lead to the end', `the rotation has not ended after ${MOST_COMMANDS} commands`);
+  return false;
+}
+
+/** Gives up the data that a refusal asks for, or repairs the node that it names. Returns whether to run again. */
+async function answerRefusal(session: Session, result: Result): Promise<boolean> {
+  const { site, checks, fail } = session;
+  const text = result.stdout + result.stderr;
+  const pods = podsToGiveUp(site, text);
+  if (pods.length > 0) {
+    for (const check of checks) check.refused?.(pods);
+    giveUp(site, pods);
+    return true;
+  }
+  for (const check of checks) check.helped?.({ message: lastWords(result) });
+  if (await repairNode(session, text)) return true;
+  fail('W4 the rotation runs', lastWords(result));
   return false;
 }
 
@@ -196,7 +209,7 @@ async function takeSteps(site: Site, { description = '' }: Partial<Remedy> = {})
     if (step.includes('talosctl restart')) await restartContainers(site, app);
     else if (step.includes('reload')) await reload(site, app);
     else await replacePods(site, app);
-    if (step.includes(SKIP_RESTART_ANNOTATION)) annotate(site, app);
+    if (step.includes(SKIP_RESTART_ANNOTATION)) annotate(site, app, skipValueIn(step));
   }
   return awaited.length > 0;
 }

@@ -6,8 +6,9 @@ import { attemptsAreCounted } from './checks/attempts.ts';
 import { type Check, type Fail, type Failure, isLeakResponse, names, type Scene } from './checks/check.ts';
 import { type Comparison, noWorseThanScript, timeOutages } from './checks/comparison.ts';
 import { cordonsEnd } from './checks/cordons.ts';
+import { dataSurvives } from './checks/data.ts';
 import { outagesAreShort } from './checks/downtime.ts';
-import { databasesSurvive, switchCutsNothingOff } from './checks/losses.ts';
+import { switchCutsNothingOff } from './checks/losses.ts';
 import { noAvoidableOutage } from './checks/outages.ts';
 import { waitsEnd } from './checks/waits.ts';
 import { workingIsTrue } from './checks/working.ts';
@@ -48,7 +49,7 @@ const CHECKS = [
   outagesAreShort,
   attemptsAreCounted,
   cordonsEnd,
-  databasesSurvive,
+  dataSurvives,
   switchCutsNothingOff,
 ];
 

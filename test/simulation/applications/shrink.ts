@@ -18,6 +18,9 @@ const TRAITS = [
   'priority',
   'sidecars',
   'emptyDir',
+  'emptyDirs',
+  'claim',
+  'mountsRootCa',
 ] as const;
 
 function* simpler(scenario: Scenario): Generator<Scenario> {

@@ -72,6 +72,8 @@ export interface Check {
   reported?(kind: string, message: string): void;
   /** Called when a rotation or an abort exits without being killed. */
   exited?(code: number): void;
+  /** Called when a rotation does not start because a reboot would erase these pods. */
+  refused?(pods: readonly Pod[]): void;
   /** Called when the owner reads about a block. */
   blocked?(block: Block): void;
   /** Called when the owner does more about a block than to wait and run the same command again. */
@@ -89,9 +91,18 @@ export const rowOf = ({ rows }: Status, app: App): WorkloadRow | undefined =>
 /** The owner names a workload only to skip it. */
 export const isSkipped = ({ typed }: Scene, app: App): boolean => names(typed.join(' '), app);
 
-/** Whether a workload, or each of its pods, has the skip annotation. */
-export function isAnnotated(app: App): boolean {
-  const has = ({ annotations }: App | Pod): boolean => SKIP_RESTART_ANNOTATION in annotations;
+/** Whether a workload, or each of its pods, has the skip annotation, for good or for a secret that the cluster has. */
+export function isAnnotated({ world }: Scene, app: App): boolean {
+  const secrets = world
+    .planes()
+    .flatMap(({ taken, view: { serviceAccount } }) => [
+      ...(taken.kubernetes?.accepted ?? []).map(({ fingerprint }) => fingerprint),
+      ...(serviceAccount ? [serviceAccount.issuer, ...serviceAccount.accepted] : []),
+    ]);
+  function has({ annotations: { [SKIP_RESTART_ANNOTATION]: value } }: App | Pod): boolean {
+    if (!value?.startsWith('for-')) return value !== undefined;
+    return secrets.some((fingerprint) => `for-${fingerprint}`.startsWith(value));
+  }
   return has(app) || (app.pods.length > 0 && app.pods.every(has));
 }
 
@@ -103,6 +114,8 @@ export function policyOf(scene: Scene): string {
   const at = scene.typed.lastIndexOf('--restart-policy');
   return at < 0 ? (isLeakResponse(scene) ? 'rolling' : 'needed') : scene.typed[at + 1];
 }
+
+export const isDefault = (scene: Scene): boolean => policyOf(scene) === 'needed' && !isLeakResponse(scene);
 
 /** How many pods of use an application would have, if nothing more happened to it. */
 export function soundCount(app: App): number {

@@ -58,7 +58,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
     const isHeld =
       app.webhook || soundCount(app) < app.replicas || world.machines().some(({ name }) => holds(app, name));
     const isOwners = kind === 'Database' || strategy === 'OnDelete' || isCsiPlugin || isHeld;
-    return isOwners && app.pods.some(isOld) && !isAnnotated(app);
+    return isOwners && app.pods.some(isOld) && !isAnnotated(scene, app);
   }
 
   function isSlow(pod: Pod): boolean {

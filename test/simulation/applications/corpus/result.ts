@@ -16,7 +16,7 @@ type Outage = number | 'for good';
 /** What a run cost the owner. */
 export interface Result {
   readonly ends: (typeof ENDINGS)[number];
-  /** The reasons of the blocks that lasted until the owner read them. */
+  /** The reasons of the refusals, and of the blocks that lasted until the owner read them. */
   readonly blocks: readonly string[];
   /** The broken rules. */
   readonly rules: readonly string[];
@@ -39,6 +39,10 @@ export function createMeter(scene: Scene): Meter {
       if (now() < endedAt + AFTERMATH_MS) tick();
     },
     blocked: ({ reason }) => void blocks.add(reason),
+    refused() {
+      blocks.add('RebootErasesData');
+      wasHelped = true;
+    },
     helped() {
       wasHelped = true;
     },

@@ -5,6 +5,9 @@ export const NAMESPACE = 'apps';
 
 export const PINNED_NODE = 'cp1';
 
+/** With the value `true`, its owner gives up a pod's data. */
+export const SAFE_TO_EVICT = 'cluster-autoscaler.kubernetes.io/safe-to-evict';
+
 export type Reread = 'quickly' | 'slowly' | 'never';
 
 /** One API client. The clients of a container share its user agent, except one that calls only at the `start`. */
