@@ -145,6 +145,18 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect(await kubectl(`uncordon ${nodes.join(' ')}`)).toMatchObject({ code: 0 });
   });
 
+  it('annotates pods and Deployments', async () => {
+    const key = 'cluster-autoscaler.kubernetes.io/safe-to-evict';
+    const pods = lab.lab.world.kubernetes.workloads.pods.filter(({ app, leaving }) => app === 'web' && !leaving);
+    const names = pods.map(({ name }) => name).join(' ');
+
+    expect((await kubectl(`annotate pod -n default ${names} ${key}=true --overwrite`)).err).toBe('');
+    expect((await kubectl(`annotate deployment web ${key}=true`)).err).toBe('');
+
+    for (const what of [...pods.map(({ name }) => `pod/${name}`), 'deployment/web'])
+      expect(JSON.parse((await kubectl(`get ${what} -o json`)).out).metadata.annotations[key]).toBe('true');
+  });
+
   it('describes a node', async () => {
     const { out } = await kubectl('describe node w1');
 

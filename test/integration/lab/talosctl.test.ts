@@ -171,6 +171,22 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(await printed('logs', 'kubelet')).toContain('Started task kubelet');
   });
 
+  it('`talosctl list` shows an emptyDir, and `restart` stops its container', async () => {
+    const { workloads } = lab.world.kubernetes;
+    const added = workloads.add(lab.world, { name: 'store', emptyDirs: [{ name: 'data', holds: 'database' }] });
+    const pod = workloads.pods.find(({ app }) => app === 'store');
+    const node = ['-n', addressOf(pod.node)];
+    const volume = `/var/lib/kubelet/pods/${pod.uid}/volumes/kubernetes.io~empty-dir/data`;
+
+    expect(await printed(...node, 'list', '-l', '-r', volume)).toMatch(/drwx.* wal\n.*-rw-.* wal\/00000000/);
+    const [id] = /default\/store-\d+:store:\w+/.exec(await printed(...node, 'containers', '--namespace', 'cri'));
+    await printed(...node, 'restart', '--namespace', 'cri', id);
+    expect(pod.restart.count).toBe(1);
+
+    workloads.deployments.splice(workloads.deployments.indexOf(added), 1);
+    workloads.delete(lab.world, pod, { force: true });
+  });
+
   it('`talosctl config new` issues a reader config that cannot read secrets', async () => {
     const path = join(folder, 'reader');
     await printed('config', 'new', path, '--roles', 'os:reader');
