@@ -19,8 +19,8 @@ import type { PolicyContext } from './context.ts';
 import { adoptLeaks, publishReport } from './exchange.ts';
 import { exportIfStale } from './export.ts';
 import { registerPolicyMetrics } from './metrics.ts';
-import { exportFacts, type ObservedPolicy } from './observe.ts';
-import { decideOnRecentReadings } from './recent-readings.ts';
+import { exportFacts, type ObservedPolicy, observePolicy } from './observe.ts';
+import { type AskedReadings, decideOnRecentReadings } from './recent-readings.ts';
 
 /** Changes within this time trigger a single reconcile, because in a large fleet many objects change every second. */
 const DEBOUNCE_MS = 500;
@@ -44,6 +44,7 @@ export function policyReconciler(shared: ControllerContext): Reconciler {
     exported: new WeakMap(),
   };
   const failures = new Map<string, string>();
+  const readings = new Map<string, AskedReadings>();
   registerPolicyMetrics(context.registry, () => policies.list());
   return {
     name: 'policy',
@@ -63,9 +64,13 @@ export function policyReconciler(shared: ControllerContext): Reconciler {
       const policy = await objectsOf<RotationPolicy>(context.client, ROTATION_POLICY, name.namespace).get(name.name);
       if (policy === undefined || policy.metadata.deletionTimestamp !== undefined) {
         failures.delete(keyOf(name));
+        readings.delete(keyOf(name));
         return undefined;
       }
-      const { observed, decision } = await decideOnRecentReadings(context, policy, failures.get(keyOf(name)));
+      const observed = { ...(await observePolicy(context, policy)), failure: failures.get(keyOf(name)) };
+      const decision = await decideOnRecentReadings(context, observed, readings.getOrInsert(keyOf(name), new Map()));
+      // A reading changes its TalosCluster, which queues the policy sooner.
+      if ('waitMs' in decision) return decision.waitMs;
       await storeStatus(context, policy, decision);
       const failure = await carryOut(context, observed, decision);
       if (failure === undefined) failures.delete(keyOf(name));
