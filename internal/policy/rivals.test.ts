@@ -43,7 +43,7 @@ describe('a policy that shares a secret with an older one', () => {
   it('rotates its other secrets and clusters, and names the shared secret', () => {
     const [world, same] = [0, 1].map(() => new PolicyWorld({ serviceAccount }, ['a', 'b']));
     for (const each of [world, same]) each.cluster().yielded = { 'etcd-encryption': 'older' };
-    const message = 'this policy leaves etcd-encryption to the older policy older';
+    const message = 'only the older policy older rotates etcd-encryption';
 
     expect([startedBy(world), startedBy(same, 'b')]).toEqual([
       ['serviceAccount'],

@@ -52,7 +52,7 @@ export function conflictText(yielded: Yielded = {}): string | undefined {
     const names = entries.map(([target]) =>
       KIND_OF[target as Target] === KIND_OF.talos ? `the ${target} CA` : target,
     );
-    return `${new Intl.ListFormat('en-GB').format(names)} to the older policy ${owner}`;
+    return `only the older policy ${owner} rotates ${new Intl.ListFormat('en-GB').format(names)}`;
   });
-  return parts.length > 0 ? `this policy leaves ${parts.join(', and ')}` : undefined;
+  return parts.join('; ') || undefined;
 }

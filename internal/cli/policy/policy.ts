@@ -35,7 +35,7 @@ export async function policyStatus(invocation: Invocation): Promise<ExitName> {
   }));
   await invocation.output.result(
     { policies: policies.map(({ metadata, status }) => ({ name: metadata.name, ...status })) },
-    statusText(namespace, policies),
+    statusText(namespace, policies, invocation.environment.clock.now()),
   );
   return 'ok';
 }

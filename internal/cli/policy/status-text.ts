@@ -1,5 +1,6 @@
 import type { PolicyClusterStatus, RotationPolicy } from '../../../api/v1alpha1/resources/index.ts';
 import { timedApprovalOf } from '../../policy/approval.ts';
+import { overdueProblem, whyOverdue } from '../../policy/overdue.ts';
 import { nextRunOf } from '../../policy/summary.ts';
 import { textTable } from '../text-table.ts';
 
@@ -7,22 +8,24 @@ type Shown = Pick<RotationPolicy, 'status'> &
   Partial<Pick<RotationPolicy, 'spec'>> & { readonly metadata: { readonly name: string } };
 
 /** The policies of one namespace, for a terminal. */
-export function statusText(namespace: string, policies: readonly Shown[]): string {
+export function statusText(namespace: string, policies: readonly Shown[], now: number): string {
   if (policies.length === 0) return `No RotationPolicy in namespace ${namespace}. Choose another with -n.`;
-  return policies.map((policy) => policyText(namespace, policy)).join('\n\n');
+  return policies.map((policy) => policyText(namespace, policy, now)).join('\n\n');
 }
 
-function policyText(namespace: string, policy: Shown): string {
+function policyText(namespace: string, policy: Shown, now: number): string {
   const { metadata, status } = policy;
   if (status === undefined)
     return `${metadata.name}: no status yet. Check that a controller is running and watches namespace ${namespace}.`;
-  const notable = status.conditions.filter(
-    (each) => each.type === 'Ready' || (each.type === 'BundleBackupStale' && each.status === 'True'),
-  );
+  const overdue = overdueProblem(policy, now);
+  const notable = status.conditions.flatMap((each) => {
+    if (each.type === 'Ready') return [(each.status === 'True' && overdue) || each];
+    return each.type === 'BundleBackupStale' && each.status === 'True' ? [each] : [];
+  });
   const rows = status.clusters.map((each) => [
     each.name,
     String(each.revision),
-    each.state,
+    whyOverdue(policy, each, now) === undefined ? each.state : 'Overdue',
     nextRunOf(policy, each)?.replace(/\.\d+/, '') ?? '-',
     each.message,
   ]);

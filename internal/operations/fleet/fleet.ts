@@ -122,6 +122,7 @@ export interface PolicyOverview {
     readonly operation: string;
     readonly lastRunAt: string | undefined;
     readonly nextRunAt: string | undefined;
+    readonly overdue: boolean;
     readonly pendingApproval: PendingApproval | undefined;
   })[];
 }

@@ -71,7 +71,7 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
     namespace: options.namespaces?.length === 1 ? options.namespaces[0] : undefined,
     async list(namespace) {
       await synced;
-      const findings = findingsByCluster(policies.list());
+      const findings = findingsByCluster(policies.list(), clock.now());
       return clusters
         .list()
         .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
@@ -89,6 +89,7 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
             policy,
             (name) => clusters.get({ namespace: policy.metadata.namespace, name }) !== undefined,
             selecting,
+            clock.now(),
           ),
         )
         .sort(byName);
@@ -126,7 +127,7 @@ function openCluster(
       overviewOf(
         findCluster(clusters, resource.metadata),
         operations(),
-        findingsByCluster(policies.list()),
+        findingsByCluster(policies.list(), clock.now()),
         clock.now(),
       ),
     staleCopies: async () => [COPIES_ELSEWHERE],

@@ -67,7 +67,7 @@ it('promises no secret that an older policy rotates, and has the cluster ask for
     {
       name: 'pair',
       reason: 'PolicyConflict',
-      message: 'this policy leaves the talos CA and etcd-encryption to the older policy keys',
+      message: 'only the older policy keys rotates the talos CA and etcd-encryption',
     },
   ]);
 });

@@ -3,11 +3,11 @@ import {
   JOIN_KINDS,
   POLICY_REASONS,
   type PolicyClusterStatus,
-  type PolicyReason,
   type RotationPolicy,
   type RotationPolicySpec,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { timedApprovalOf } from '../../policy/approval.ts';
+import { overdueProblem, whyOverdue } from '../../policy/overdue.ts';
 import { conflictText, type Yielded, yieldedBy } from '../../policy/rivals.ts';
 import { lastRunOf, nextRunOf } from '../../policy/summary.ts';
 import { approvalRefusal, forceWarning, pendingApproval } from '../policy/approve.ts';
@@ -15,6 +15,11 @@ import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.t
 
 const MISSING_CLUSTER =
   'Correct or remove the name in `spec.clusters`, or add that cluster with `ichor cluster register`.';
+
+const ADVICE: Readonly<Record<string, string>> = {
+  ...POLICY_REASONS,
+  RotationOverdue: 'The rotation starts by itself when this cause has ended and a window is open.',
+};
 
 /** The policies that list each cluster in their status, by its `namespace/name`. */
 type Selecting = ReadonlyMap<string, readonly RotationPolicy[]>;
@@ -38,6 +43,7 @@ export function policyOverview(
   policy: RotationPolicy,
   hasCluster: (name: string) => boolean,
   selecting: Selecting,
+  now: number,
 ): PolicyOverview {
   const { metadata, spec, status } = policy;
   const missing = (spec.clusters.names ?? []).filter((name) => !hasCluster(name));
@@ -45,7 +51,7 @@ export function policyOverview(
     reason: 'ClusterNotFound',
     message: `spec.clusters names a TalosCluster that does not exist: ${missing.join(', ')}`,
   };
-  const problem = problemOf(policy) ?? (lacking || undefined);
+  const problem = problemOf(policy) ?? (lacking || overdueProblem(policy, now));
   const yielded = (status?.clusters ?? []).map((entry) => yieldedOn(selecting, policy, entry));
   const isLacking = lacking && (problem === lacking || problem?.reason === 'NoClusters');
   return {
@@ -57,13 +63,14 @@ export function policyOverview(
     observed: status?.observedGeneration === metadata.generation,
     problemReason: problem?.reason ?? '',
     problem: problem?.message ?? '',
-    advice: isLacking ? MISSING_CLUSTER : (POLICY_REASONS[problem?.reason as PolicyReason] ?? ''),
+    advice: isLacking ? MISSING_CLUSTER : (ADVICE[problem?.reason ?? ''] ?? ''),
     activationPolicy: spec.etcdEncryption?.deterministic?.activationPolicy ?? '',
     clusters: (status?.clusters ?? []).map((entry) => ({
       ...{ name: entry.name, state: entry.state, reason: entry.reason, message: entry.message, pair: entry.pair },
       operation: entry.current?.state === 'Claimed' ? '' : (entry.current?.operation ?? ''),
       lastRunAt: lastRunOf(spec, [entry]),
       nextRunAt: hasCluster(entry.name) ? nextRunOf(policy, entry) : undefined,
+      overdue: hasCluster(entry.name) && whyOverdue(policy, entry, now) !== undefined,
       pendingApproval: approvalOn(policy, entry),
     })),
   };
@@ -106,9 +113,16 @@ function problemOf({ status }: RotationPolicy): { reason: string; message: strin
 }
 
 /** What keeps a valid policy from rotating all that it lists on one cluster. */
-function problemOn(entry: PolicyClusterStatus, yielded: Yielded): { reason: string; message: string } | undefined {
+function problemOn(
+  policy: RotationPolicy,
+  entry: PolicyClusterStatus,
+  selecting: Selecting,
+  now: number,
+): { reason: string; message: string } | undefined {
   if (entry.state === 'Blocked' || entry.reason === 'ExportRequired') return entry;
-  const conflict = conflictText(yielded);
+  const overdue = whyOverdue(policy, entry, now);
+  if (overdue !== undefined) return { reason: 'RotationOverdue', message: overdue };
+  const conflict = conflictText(yieldedOn(selecting, policy, entry));
   return conflict === undefined ? undefined : { reason: 'PolicyConflict', message: conflict };
 }
 
@@ -133,7 +147,7 @@ function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): Pending
 export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pairRole' | 'pendingApprovals' | 'policyProblems'>;
 
 /** What the policies say about each cluster, by its `namespace/name`. */
-export function findingsByCluster(policies: readonly RotationPolicy[]): Map<string, PolicyFindings> {
+export function findingsByCluster(policies: readonly RotationPolicy[], now: number): Map<string, PolicyFindings> {
   const findings = new Map<string, PolicyFindings>();
   const selecting = policiesByCluster(policies);
   for (const policy of policies) {
@@ -148,7 +162,7 @@ export function findingsByCluster(policies: readonly RotationPolicy[]): Map<stri
         policyProblems = [],
       } = findings.get(key) ?? {};
       const approval = approvalOn(policy, entry);
-      const problem = ready?.reason === 'InvalidPolicy' ? ready : problemOn(entry, yieldedOn(selecting, policy, entry));
+      const problem = ready?.reason === 'InvalidPolicy' ? ready : problemOn(policy, entry, selecting, now);
       findings.set(key, {
         nextRunAt: [nextRunAt, nextRunOf(policy, entry)].sort()[0],
         ...(pairRole && { pairRole }),

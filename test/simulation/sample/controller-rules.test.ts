@@ -32,7 +32,7 @@ describe('the controller', () => {
     expect((await policies.get('added')).status.conditions[0]).toMatchObject({
       status: 'False',
       reason: 'PolicyConflict',
-      message: `${CLUSTER.name}: this policy leaves talos-token to the older policy keys`,
+      message: `${CLUSTER.name}: only the older policy keys rotates talos-token`,
     });
   });
 

@@ -47,7 +47,7 @@ describe('a control plane that is powered off', () => {
 });
 
 describe("the controller's reading of an idle cluster", () => {
-  it('stays recent while its page is open, and not for a list', async () => {
+  it('stays recent while its page is open, and not for a list of the whole fleet', async () => {
     const { world, management } = await aManagedCluster(1);
     const { fleet, wait } = management;
     await wait(5_000);

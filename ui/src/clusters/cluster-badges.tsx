@@ -5,17 +5,23 @@ import { Badge, StateBadge } from '../components/feedback.tsx';
 import { dateTime, span } from '../format.ts';
 import { findingsOf } from './findings.ts';
 
+/** How old a reading may be for a badge to present it as the current state. */
+const RECENT_MS = 60_000;
+
 /** A cluster's status badges. `isOffline` means that the server is unreachable, so the cluster's health is unknown. */
 export function ClusterBadges({ cluster, isOffline }: { cluster: Cluster; isOffline: boolean }): ReactNode {
   const findings = findingsOf(cluster, Date.now());
+  const ageMs = useReadingAge(cluster);
   const { activeOperation, pairRole } = cluster;
   return (
     <div className="row">
       {activeOperation !== undefined && <StateBadge state={activeOperation.state} />}
       {activeOperation === undefined &&
         findings.length === 0 &&
-        (cluster.checkedAt && !isOffline ? (
-          <Badge tone="success">In sync</Badge>
+        (ageMs !== undefined && !isOffline ? (
+          <Badge tone={ageMs > RECENT_MS ? 'neutral' : 'success'}>
+            {ageMs > RECENT_MS ? `In sync ${span(ageMs)} ago` : 'In sync'}
+          </Badge>
         ) : (
           <Badge tone="neutral">{isOffline ? 'Unknown' : 'Not checked yet'}</Badge>
         ))}
@@ -33,13 +39,18 @@ export function ClusterBadges({ cluster, isOffline }: { cluster: Cluster; isOffl
   );
 }
 
-/** Shows how long ago the nodes were read. The text updates without a message from the server. */
-export function LastCheck({ cluster: { checkedAt } }: { cluster: Cluster }): ReactNode {
+/** How long ago the nodes were read. It updates without a message from the server. */
+function useReadingAge({ checkedAt }: Cluster): number | undefined {
   const [, setTicks] = useState(0);
   useEffect(() => {
     const timer = window.setInterval(() => setTicks((ticks) => ticks + 1), 5_000);
     return () => clearInterval(timer);
   }, []);
-  if (checkedAt === undefined) return null;
-  return <span title={dateTime(checkedAt)}>Last checked {span(Date.now() - timestampMs(checkedAt))} ago</span>;
+  return checkedAt && Date.now() - timestampMs(checkedAt);
+}
+
+export function LastCheck({ cluster }: { cluster: Cluster }): ReactNode {
+  const ageMs = useReadingAge(cluster);
+  if (ageMs === undefined) return null;
+  return <span title={dateTime(cluster.checkedAt)}>Last checked {span(ageMs)} ago</span>;
 }

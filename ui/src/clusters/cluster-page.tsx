@@ -14,6 +14,7 @@ import { dateTime } from '../format.ts';
 import { awaitsRestarts } from '../operation/awaited.tsx';
 import { WorkloadsBadge } from '../operation/workloads.tsx';
 import { Approval } from '../policies/approval.tsx';
+import { nextRunText } from '../policies/next-run.ts';
 import { operationPath } from '../routes.ts';
 import { StartButton } from '../start/start-dialog.tsx';
 import { targetList, targetTitle } from '../targets.ts';
@@ -71,7 +72,9 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
               <Card
                 title="Secrets"
                 aside={
-                  data.cluster.nextRunAt && <span className="muted">Next run: {dateTime(data.cluster.nextRunAt)}</span>
+                  data.cluster.nextRunAt && (
+                    <span className="muted">Next run: {nextRunText(data.cluster.nextRunAt)}</span>
+                  )
                 }
               >
                 <div className="padded">

@@ -2,16 +2,17 @@ import { type ReactNode, useCallback, useState } from 'react';
 import { Input, Link, SearchField } from 'react-aria-components';
 import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { api } from '../api/client.ts';
-import { useStream } from '../api/hooks.ts';
+import { usePoll, useStream } from '../api/hooks.ts';
 import { Breakable } from '../components/command.tsx';
 import { Empty, Figures, Page } from '../components/layout.tsx';
 import { LoadedList, useNamespace } from '../components/namespace-field.tsx';
 import { Paged } from '../components/paged.tsx';
-import { dateTime, words } from '../format.ts';
+import { words } from '../format.ts';
+import { nextRunText } from '../policies/next-run.ts';
 import { clusterPath, operationPath } from '../routes.ts';
 import { ClusterBadges, LastCheck } from './cluster-badges.tsx';
 import { clusterLists } from './cluster-lists.ts';
-import { EXPIRY_WARNING_DAYS, expiryTone, needsAttention } from './findings.ts';
+import { EXPIRY_WARNING_DAYS, expiryTone, needsAttention, policyLook } from './findings.ts';
 import { Timeline } from './timeline.tsx';
 
 export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): ReactNode {
@@ -84,19 +85,31 @@ function Fleet({
       />
       {matching.length === 0 && <Empty title="No matching clusters">Change or clear the filter.</Empty>}
       <Paged key={filter} items={matching} size={10} label="clusters">
-        {(page) =>
-          page.map((cluster) => (
-            <ClusterCard
-              key={`${cluster.namespace}/${cluster.name}`}
-              cluster={cluster}
-              peers={page}
-              isOffline={isOffline}
-            />
-          ))
-        }
+        {(page) => <ClusterCards clusters={page} isOffline={isOffline} />}
       </Paged>
     </>
   );
+}
+
+/** The controller keeps a cluster's reading recent for 30 seconds after each request for that cluster. */
+const ASK_AGAIN_MS = 10_000;
+
+/** One page of the list. It asks for each of its clusters, because watching the list makes the controller read none. */
+function ClusterCards({ clusters, isOffline }: { clusters: readonly Cluster[]; isOffline: boolean }): ReactNode {
+  const keys = clusters.map(({ namespace, name }) => `${namespace}/${name}`);
+  const shown = keys.toSorted().join('\n');
+  const ask = useCallback(
+    async (signal: AbortSignal) => {
+      // The list reports a lost server, and each card says how old its reading is.
+      for (const [namespace = '', cluster = ''] of shown.split('\n').map((key) => key.split('/')))
+        if (namespace !== '') await api.getCluster({ namespace, cluster }, { signal }).catch(() => undefined);
+    },
+    [shown],
+  );
+  usePoll(ask, ASK_AGAIN_MS);
+  return clusters.map((cluster, index) => (
+    <ClusterCard key={keys[index]} cluster={cluster} peers={clusters} isOffline={isOffline} />
+  ));
 }
 
 function ClusterCard({
@@ -135,6 +148,11 @@ function ClusterCard({
             <Breakable text={blocked.message} />
           </p>
         )}
+        {cluster.policyProblems.map((problem) => (
+          <p key={problem.name}>
+            <Breakable text={`The policy ${problem.name} ${policyLook(problem).predicate}: ${problem.message}`} />
+          </p>
+        ))}
         {activeOperation !== undefined && (
           <Link href={operationPath({ ...target, name: activeOperation.name })}>
             View rotation{activeOperation.state !== 'Blocked' && `: ${words(activeOperation.stage)}`}
@@ -144,7 +162,7 @@ function ClusterCard({
           <p>
             <LastCheck cluster={cluster} />
           </p>
-          <p>{nextRunAt === undefined ? 'No scheduled run' : `Next run: ${dateTime(nextRunAt)}`}</p>
+          <p>{nextRunAt === undefined ? 'No scheduled run' : `Next run: ${nextRunText(nextRunAt)}`}</p>
         </div>
       </div>
       <Timeline materials={cluster.materials} scale={peers.flatMap(({ materials }) => materials)} />

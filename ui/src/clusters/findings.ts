@@ -18,8 +18,8 @@ export function expiryTone({ expiresAt }: Material, now: number): Finding['tone'
 /** The badge for a policy's problem on a cluster, and the words that follow the policy's name in its heading. */
 export function policyLook({ reason }: PolicyProblem): Finding & { readonly predicate: string } {
   if (reason === 'InvalidPolicy') return { tone: 'danger', label: 'Invalid policy', predicate: 'is invalid' };
-  if (reason === 'PolicyConflict')
-    return { tone: 'warning', label: 'Policy conflict', predicate: 'shares a secret with an older policy' };
+  if (reason === 'PolicyConflict') return { tone: 'warning', label: 'Policy conflict', predicate: 'skips a secret' };
+  if (reason === 'RotationOverdue') return { tone: 'warning', label: 'Rotation overdue', predicate: 'is overdue' };
   return { tone: 'danger', label: 'Policy blocked', predicate: 'is blocked' };
 }
 

@@ -7,10 +7,12 @@ import { dateTime, words } from '../format.ts';
 import { clusterPath, operationPath } from '../routes.ts';
 import { targetTitle } from '../targets.ts';
 import { Approval } from './approval.tsx';
+import { isDue, nextRunText } from './next-run.ts';
 
 /** The badge style for each policy state, most urgent first. */
 const STATES: Readonly<Record<string, Look>> = {
   Blocked: { tone: 'danger' },
+  Overdue: { tone: 'warning' },
   Rotating: { tone: 'info', icon: 'spinner' },
   Waiting: { tone: 'neutral' },
   UpToDate: { tone: 'success' },
@@ -25,7 +27,7 @@ const STANDBY: Readonly<Record<string, string>> = {
 
 export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
   const { namespace, name, schedules, windows, problem, activationPolicy, clusters } = policy;
-  const rank = ({ state }: PolicyCluster): number => Object.keys(STATES).indexOf(state);
+  const rank = (cluster: PolicyCluster): number => Object.keys(STATES).indexOf(stateOf(cluster));
   return (
     <article className="card">
       <div className="card-head">
@@ -87,12 +89,17 @@ export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
   );
 }
 
+function stateOf({ state, overdue }: PolicyCluster): string {
+  return overdue ? 'Overdue' : state;
+}
+
 export function needsAttention({ problem, clusters }: Policy): boolean {
   return problem !== '' || clusters.some(({ pendingApproval }) => pendingApproval !== undefined);
 }
 
 function PolicyBadges({ policy }: { policy: Policy }): ReactNode {
-  const { activationPolicy, suspended, observed, problem } = policy;
+  const { activationPolicy, suspended, observed, problem, clusters } = policy;
+  const isWaiting = clusters.some(({ nextRunAt }) => isDue(nextRunAt));
   return (
     <div className="row">
       {activationPolicy !== '' && (
@@ -107,7 +114,9 @@ function PolicyBadges({ policy }: { policy: Policy }): ReactNode {
       )}
       {!observed && <Badge tone="neutral">Not checked yet</Badge>}
       {needsAttention(policy) && <Badge tone={problem === '' ? 'warning' : 'danger'}>Needs attention</Badge>}
-      {observed && !suspended && !needsAttention(policy) && <Badge tone="success">Scheduled</Badge>}
+      {observed && !suspended && !needsAttention(policy) && (
+        <Badge tone={isWaiting ? 'neutral' : 'success'}>{isWaiting ? 'Rotation due' : 'Scheduled'}</Badge>
+      )}
     </div>
   );
 }
@@ -124,7 +133,7 @@ function Fact({ name, value }: { name: string; value: string }): ReactNode {
 function ClusterRow({ namespace, cluster }: { namespace: string; cluster: PolicyCluster }): ReactNode {
   const { name, state, reason, message, operation, pair, pendingApproval } = cluster;
   const target = { namespace, cluster: name };
-  const [last, next] = [cluster.lastRunAt, cluster.nextRunAt].map((time) => dateTime(time) || '–');
+  const [last, next] = [dateTime(cluster.lastRunAt) || '–', nextRunText(cluster.nextRunAt) || '–'];
   // The notices above already explain an invalid policy and a pending approval.
   const isExplained = state === 'UpToDate' || reason === 'InvalidPolicy' || pendingApproval !== undefined;
   return (
@@ -135,7 +144,7 @@ function ClusterRow({ namespace, cluster }: { namespace: string; cluster: Policy
       </th>
       <td>
         <div className="row">
-          <Badge {...(STATES[state] ?? { tone: 'neutral' })}>{words(state)}</Badge>
+          <Badge {...(STATES[stateOf(cluster)] ?? { tone: 'neutral' })}>{words(stateOf(cluster))}</Badge>
           {operation !== '' && <Link href={operationPath({ ...target, name: operation })}>View rotation</Link>}
         </div>
         {!isExplained && <p className="muted">{message}</p>}
@@ -144,7 +153,7 @@ function ClusterRow({ namespace, cluster }: { namespace: string; cluster: Policy
         <p className="muted instead-of-wide">Next rotation: {next}</p>
       </td>
       <td className="wide">{last}</td>
-      <td className="wide">{next}</td>
+      <td className="wide sentence">{next}</td>
     </tr>
   );
 }

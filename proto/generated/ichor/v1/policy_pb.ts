@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/policy.proto.
  */
 export const file_ichor_v1_policy: GenFile = /*@__PURE__*/
-  fileDesc("ChVpY2hvci92MS9wb2xpY3kucHJvdG8SCGljaG9yLnYxIoUCCgZQb2xpY3kSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSJQoJc2NoZWR1bGVzGAMgAygLMhIuaWNob3IudjEuU2NoZWR1bGUSDwoHd2luZG93cxgEIAMoCRIRCglzdXNwZW5kZWQYBSABKAgSFgoOcHJvYmxlbV9yZWFzb24YBiABKAkSDwoHcHJvYmxlbRgHIAEoCRIOCgZhZHZpY2UYCCABKAkSGQoRYWN0aXZhdGlvbl9wb2xpY3kYCSABKAkSKQoIY2x1c3RlcnMYCiADKAsyFy5pY2hvci52MS5Qb2xpY3lDbHVzdGVyEhAKCG9ic2VydmVkGAsgASgIIigKCFNjaGVkdWxlEg8KB3RhcmdldHMYASADKAkSCwoDZHVlGAIgASgJIpkCCg1Qb2xpY3lDbHVzdGVyEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSEQoJb3BlcmF0aW9uGAUgASgJEi8KC2xhc3RfcnVuX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtuZXh0X3J1bl9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIAoEcGFpchgIIAEoCzISLmljaG9yLnYxLlBhaXJTaWRlEjMKEHBlbmRpbmdfYXBwcm92YWwYCSABKAsyGS5pY2hvci52MS5QZW5kaW5nQXBwcm92YWwikwEKCFBhaXJTaWRlEgwKBHJvbGUYASABKAkSEAoIcmV2aXNpb24YAiABKAUSDQoFcGhhc2UYAyABKAkSEwoLY2hlY2tfdmFsdWUYBCABKAkSDwoHc3RhbmRieRgFIAEoCRIdChBzdGFuZGJ5X3JldmlzaW9uGAYgASgFSACIAQFCEwoRX3N0YW5kYnlfcmV2aXNpb25iBnByb3RvMw", [file_google_protobuf_timestamp, file_ichor_v1_cluster]);
+  fileDesc("ChVpY2hvci92MS9wb2xpY3kucHJvdG8SCGljaG9yLnYxIoUCCgZQb2xpY3kSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSJQoJc2NoZWR1bGVzGAMgAygLMhIuaWNob3IudjEuU2NoZWR1bGUSDwoHd2luZG93cxgEIAMoCRIRCglzdXNwZW5kZWQYBSABKAgSFgoOcHJvYmxlbV9yZWFzb24YBiABKAkSDwoHcHJvYmxlbRgHIAEoCRIOCgZhZHZpY2UYCCABKAkSGQoRYWN0aXZhdGlvbl9wb2xpY3kYCSABKAkSKQoIY2x1c3RlcnMYCiADKAsyFy5pY2hvci52MS5Qb2xpY3lDbHVzdGVyEhAKCG9ic2VydmVkGAsgASgIIigKCFNjaGVkdWxlEg8KB3RhcmdldHMYASADKAkSCwoDZHVlGAIgASgJIqoCCg1Qb2xpY3lDbHVzdGVyEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSEQoJb3BlcmF0aW9uGAUgASgJEi8KC2xhc3RfcnVuX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtuZXh0X3J1bl9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIAoEcGFpchgIIAEoCzISLmljaG9yLnYxLlBhaXJTaWRlEjMKEHBlbmRpbmdfYXBwcm92YWwYCSABKAsyGS5pY2hvci52MS5QZW5kaW5nQXBwcm92YWwSDwoHb3ZlcmR1ZRgKIAEoCCKTAQoIUGFpclNpZGUSDAoEcm9sZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBRINCgVwaGFzZRgDIAEoCRITCgtjaGVja192YWx1ZRgEIAEoCRIPCgdzdGFuZGJ5GAUgASgJEh0KEHN0YW5kYnlfcmV2aXNpb24YBiABKAVIAIgBAUITChFfc3RhbmRieV9yZXZpc2lvbmIGcHJvdG8z", [file_google_protobuf_timestamp, file_ichor_v1_cluster]);
 
 /**
  * A RotationPolicy. States, reasons and phases have the same values as in that resource.
@@ -50,7 +50,8 @@ export type Policy = Message<"ichor.v1.Policy"> & {
   suspended: boolean;
 
   /**
-   * The reason and message of the Ready condition, while it is false.
+   * The reason and message of the Ready condition, while it is false. Otherwise `ClusterNotFound` or
+   * `RotationOverdue`, if one applies.
    *
    * @generated from field: string problem_reason = 6;
    */
@@ -171,6 +172,13 @@ export type PolicyCluster = Message<"ichor.v1.PolicyCluster"> & {
    * @generated from field: ichor.v1.PendingApproval pending_approval = 9;
    */
   pendingApproval?: PendingApproval | undefined;
+
+  /**
+   * Whether the next rotation is held up by a cluster that is not Ready, or is over a day late.
+   *
+   * @generated from field: bool overdue = 10;
+   */
+  overdue: boolean;
 };
 
 /**
