@@ -70,11 +70,9 @@ export function explainError(error: unknown): Explained {
 /** Whether an error may mean that the user has no talosconfig that works. */
 export function lacksTalosconfig(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  const { message, advice } = explainError(error);
   const kind = `${error.name} ${'kind' in error ? error.kind : ''}`;
   return (
-    /^(StoreError missing|TalosError untrusted)/.test(kind) ||
-    /^talosconfig .*does not exist|CURRENT_TALOSCONFIG/.test(`${message} ${advice}`) ||
+    /^(StoreError missing|TalosError untrusted|TalosconfigError (missing|outdated))/.test(kind) ||
     lacksTalosconfig(error.cause)
   );
 }

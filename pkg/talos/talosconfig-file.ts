@@ -17,7 +17,8 @@ export async function readTalosconfigFile(path: string): Promise<Talosconfig> {
   try {
     text = decodeText(await readLimited(path, YAML_LIMITS.bytes));
   } catch (error) {
-    throw new TalosconfigError(path, readProblem(error));
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    throw new TalosconfigError(path, readProblem(error), isMissing ? 'missing' : 'other');
   }
   return parseTalosconfig(text, path);
 }

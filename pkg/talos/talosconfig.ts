@@ -34,9 +34,13 @@ export interface Talosconfig {
 
 /** An unusable talosconfig. The message names the file, the context and the problem, and never quotes the content. */
 export class TalosconfigError extends Error {
-  constructor(where: string, detail: string) {
+  /** `outdated` means that the cluster has moved on to another Talos CA. */
+  readonly kind: 'missing' | 'outdated' | 'other';
+
+  constructor(where: string, detail: string, kind: TalosconfigError['kind'] = 'other') {
     super(`talosconfig ${where}: ${detail}`);
     this.name = 'TalosconfigError';
+    this.kind = kind;
   }
 }
 

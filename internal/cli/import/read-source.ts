@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type Extracted, encryptionOf } from '../../../pkg/bundle/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
-import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
+import { readTalosconfigFile, selectContext, TalosconfigError, writeTalosconfig } from '../../../pkg/talos/index.ts';
 import { beyondBundle } from '../../operations/import/beyond-bundle.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
 import { renewedContext } from '../../operations/import/current-context.ts';
@@ -32,10 +32,12 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const named = text(options, 'talosconfig') ?? defaultTalosconfigOf(environment);
   const talosconfigPath = resolve(environment.workingDirectory, named);
   if (!existsSync(talosconfigPath)) {
+    const cause = new TalosconfigError(talosconfigPath, 'does not exist', 'missing');
     throw new CliError(
       'directory',
-      `talosconfig ${talosconfigPath}: does not exist`,
+      cause.message,
       "Pass the cluster's admin talosconfig with --talosconfig FILE. If you have only the secrets bundle, create one with talosctl gen config --with-secrets, and set its endpoints.",
+      cause,
     );
   }
   const context = selectContext(await readTalosconfigFile(talosconfigPath), talosconfigPath, text(options, 'context'));

@@ -258,7 +258,8 @@ async function start(
     ? await declare(invocation, starting, name)
     : (error: unknown): Promise<never> => declareAndThrow(invocation, starting, error);
   const { plan, json, heading, annotations } = await showPlan(invocation, starting).catch(refuse);
-  if (plan.blocked !== undefined) return refuse(new CliError('refused', plan.blocked.message, plan.blocked.advice));
+  if (plan.blocked !== undefined)
+    return refuse(new CliError('refused', plan.blocked.message, plan.blocked.advice, plan.blocked.cause));
   if (!(await confirm(invocation, heading, 'Start the rotation?'))) return undefined;
   if (!isConfirmed) await declare(invocation, starting, name);
   const offer: Offer = async (question) =>

@@ -31,7 +31,8 @@ export function blockedJson(
     ({ reason, message }) => reason === 'InvalidExclusion' && message === blocked.message,
   );
   const possible = isExclusion ? possibleTargets(observation.operation, refused) : [];
-  return possible.length > 0 ? { ...blocked, possible } : blocked;
+  const { cause: _cause, ...shown } = blocked;
+  return possible.length > 0 ? { ...shown, possible } : shown;
 }
 
 /** The result of a dry run as JSON. Each rotate command keeps its own released format. */

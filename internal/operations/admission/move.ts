@@ -91,6 +91,8 @@ export interface Refusal {
   readonly first: readonly [AdvisedStep, ...AdvisedStep[]];
   /** Text that a command prints instead of the list of next steps. A function gets the sentence that says what has not changed. */
   readonly advice?: string | ((unchanged: string) => string);
+  /** The cause of the error that a command throws. */
+  readonly cause?: Error | undefined;
   /** Whether the engine's own preflight check would find the same problem. */
   readonly isPreflight?: boolean;
   /** The secrets that this cluster cannot rotate, if it could rotate the others. */

@@ -15,7 +15,7 @@ import { runAbort } from '../../rotation/remedies/remedy.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import { readKnowledge, recordsFor, type StoredRecord } from '../../store/knowledge.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
-import { outdatedForWrite } from '../recovery/outdated-store.ts';
+import { outdatedForWrite, talosconfigCause } from '../recovery/outdated-store.ts';
 import { findRestorable } from '../restore/confirm.ts';
 import { readOutdated } from '../status/outdated.ts';
 import type { Facts } from './facts.ts';
@@ -47,12 +47,13 @@ export async function storeNotCurrent(
 ): Promise<Refusal | undefined> {
   const found = await outdatedForWrite(facts, machines, write);
   if (found === undefined) return undefined;
-  const { message, advice } = found;
+  const { message, advice, step } = found;
   return {
     reason: 'BundleMismatch',
     message,
     first: [byHand(advice)],
     advice: (unchanged) => `${unchanged} ${advice}`,
+    cause: talosconfigCause(step),
   };
 }
 

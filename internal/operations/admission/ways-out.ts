@@ -125,7 +125,12 @@ export async function refusalError(move: Move, refusal: Refusal, facts: Facts): 
   const listed = async (): Promise<string> =>
     `${adviceText({ reason, remedies: await waysOut(move, refusal, facts) }, facts.commandText)}\n${unchangedBy(move)}`;
   const advice = (ownAdvice(move, refusal) ?? (await listed())).trim();
-  return new OperationError(reason === 'InvalidSpec' ? 'usage' : 'refused', message, advice || undefined);
+  return new OperationError(
+    reason === 'InvalidSpec' ? 'usage' : 'refused',
+    message,
+    advice || undefined,
+    refusal.cause,
+  );
 }
 
 /** Throws unless the action passes admission. The error is `usage` for an invalid option, and `refused` otherwise. */

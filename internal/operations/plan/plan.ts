@@ -78,6 +78,7 @@ export interface RotationPlan {
         readonly advice: string;
         readonly remedies: Remedies;
         readonly possible?: readonly Target[];
+        readonly cause?: Error | undefined;
       }
     | undefined;
   readonly observation: Observation;
@@ -340,6 +341,7 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
       message,
       advice: ownAdvice(move, refusal) ?? withProxyAdvice(adviceText({ reason, remedies }, facts.commandText), message),
       remedies,
+      ...(refusal.cause && { cause: refusal.cause }),
     };
   const possible = possibleTargets(move.operation, limits);
   // The last remedy leaves out the targets.

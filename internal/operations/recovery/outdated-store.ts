@@ -7,6 +7,7 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { Lease } from '../../../pkg/kube/index.ts';
+import { TalosconfigError } from '../../../pkg/talos/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { fix, PRINTED_TALOSCONFIG } from '../../rotation/remedies/remedy.ts';
@@ -17,6 +18,8 @@ import { claimantOf, claimRefusal, ownerOf } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { findRestorable, restoreStep } from '../restore/confirm.ts';
 import { readOutdated } from '../status/outdated.ts';
+
+const CURRENT_TALOSCONFIG = 'CURRENT_TALOSCONFIG';
 
 /**
  * The message for a bundle that differs from the cluster in `targets`. `unordered` are those for which Ichor cannot
@@ -51,7 +54,7 @@ export async function outdatedStep(
 /** The store's files are kept, because its backups and retired keys exist nowhere else. */
 function otherBundleStep(targets: readonly Target[], unordered: readonly Target[], directory?: string): NextStep {
   const isLockedOut = directory === undefined || targets.includes('talos');
-  const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
+  const talosconfig = isLockedOut ? CURRENT_TALOSCONFIG : join(directory, 'talosconfig');
   const description =
     directory === undefined
       ? 'Take the current bundle from where the cluster was rotated, or import it from the nodes. Back up the bundle Secret, which may hold the only copy of a key, and then put the current secrets.yaml into it.'
@@ -70,6 +73,12 @@ function otherBundleStep(targets: readonly Target[], unordered: readonly Target[
       { label: 'The control planes got an old config', ...restore },
     ],
   };
+}
+
+/** The cause of a refusal whose next step needs a talosconfig that the store does not have. */
+export function talosconfigCause(step: NextStep): TalosconfigError | undefined {
+  const isNeeded = [step, ...(step.choices ?? [])].some(({ args }) => args?.includes(CURRENT_TALOSCONFIG));
+  return isNeeded ? new TalosconfigError('of the store', 'is out of date', 'outdated') : undefined;
 }
 
 /** Why a command must not write, if the store is not known to be current. */

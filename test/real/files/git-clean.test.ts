@@ -43,6 +43,23 @@ describeReal('the copy of a new talosconfig', { programs: ['git', 'sops'] }, () 
     exited(await run(`${CHECK} --dir NEW_DIRECTORY`));
   });
 
+  it('is offered by each command that refuses an outdated bundle', async () => {
+    const { run, sh, rotate, kept } = await anOwner(`git init -q; ${SEALED}; ${COMMIT}`);
+    await rotate('talos');
+    await sh('git clean -qffdx; git reset -q --hard');
+
+    for (const line of ['cluster rotate --only talos --yes', 'config apply --yes', 'etcd backup now'])
+      expect((await run(line)).stderr, line).toContain(kept()[0]);
+  });
+
+  it('is offered to an import without a talosconfig, and not for a bad option', async () => {
+    const { run, rotate, kept } = await anOwner(IN_GIT);
+    await rotate('talos');
+
+    expect((await run('cluster import --dir new --talosconfig missing')).stderr).toContain(kept()[0]);
+    expect((await run('cluster rotate --only CURRENT_TALOSCONFIG')).stderr).not.toContain(kept()[0]);
+  });
+
   it('stays until a commit has the CA', async () => {
     const { ok, sh, rotate, kept } = await anOwner(`${IN_GIT}; ${SEALED}; ${COMMIT}`);
     await rotate('talos');
