@@ -23,8 +23,8 @@ export function statusText(status: LabStatus): string {
 function controllerLines({ pid, log, ui, metrics }: ControllerStatus): string[] {
   return [
     `controller (${pid === undefined ? 'restarting' : `process ${pid}`}), log in ${log}`,
-    // A lab that an earlier release started has neither.
-    ...(ui ? [`  web UI   ${ui}`, `  metrics  ${metrics}`] : []),
+    `  web UI   ${ui}`,
+    `  metrics  ${metrics}`,
   ];
 }
 
