@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
+import { mkdtempDisposable, open, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LabError } from './lab-error.ts';
@@ -26,37 +26,32 @@ export async function launchLab(options: {
   readonly directory: string;
 }): Promise<Launched> {
   const [command = '', ...first] = options.program;
-  const folder = await mkdtemp(join(tmpdir(), 'ichor-lab-'));
-  const said = join(folder, 'said');
-  const log = await open(said, 'w', 0o600);
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'ichor-lab-'));
+  const said = join(folder.path, 'said');
+  await using log = await open(said, 'w', 0o600);
+  const child = spawn(command, [...first, ...options.args], {
+    detached: true,
+    stdio: ['ignore', 'ignore', log.fd, 'ipc'],
+  });
+  const ready = Promise.withResolvers<Launched>();
+  const timer = setTimeout(() => ready.reject(late(options.directory)), READY_MS);
+  child.once('message', (message) => ready.resolve(message as Launched));
+  child.once('error', ready.reject);
+  child.once('exit', (code) => {
+    const text = readFile(said, 'utf8').catch(() => '');
+    void text.then((whole) => ready.reject(failed(code, whole)));
+  });
   try {
-    const child = spawn(command, [...first, ...options.args], {
-      detached: true,
-      stdio: ['ignore', 'ignore', log.fd, 'ipc'],
-    });
-    const ready = Promise.withResolvers<Launched>();
-    const timer = setTimeout(() => ready.reject(late(options.directory)), READY_MS);
-    child.once('message', (message) => ready.resolve(message as Launched));
-    child.once('error', ready.reject);
-    child.once('exit', (code) => {
-      const text = readFile(said, 'utf8').catch(() => '');
-      void text.then((whole) => ready.reject(failed(code, whole)));
-    });
-    try {
-      const launched = await ready.promise;
-      child.removeAllListeners('exit');
-      child.disconnect();
-      child.unref();
-      return launched;
-    } catch (error) {
-      child.kill();
-      throw error;
-    } finally {
-      clearTimeout(timer);
-    }
+    const launched = await ready.promise;
+    child.removeAllListeners('exit');
+    child.disconnect();
+    child.unref();
+    return launched;
+  } catch (error) {
+    child.kill();
+    throw error;
   } finally {
-    await log.close();
-    await rm(folder, { recursive: true, force: true });
+    clearTimeout(timer);
   }
 }
 

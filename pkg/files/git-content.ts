@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ask, GIT_TIMEOUT_MS } from './git.ts';
@@ -14,19 +14,15 @@ export async function storedByGit(directory: string, name: string, content: Uint
   const filter = (await ask(directory, 'check-attr', '-z', 'filter', '--', `./${name}`))?.split('\0')[2];
   if (filter === undefined || ['unspecified', 'unset', 'set', 'lfs'].includes(filter)) return content;
   const objects = (await ask(directory, 'rev-parse', '--git-path', 'objects'))?.trimEnd() ?? '';
-  const scratch = await mkdtemp(join(tmpdir(), 'ichor-git-'));
+  await using scratch = await mkdtempDisposable(join(tmpdir(), 'ichor-git-'));
   // A filter may read the repository's objects, as one does that keeps an unchanged file's ciphertext.
   const env = {
     ...process.env,
-    GIT_OBJECT_DIRECTORY: scratch,
+    GIT_OBJECT_DIRECTORY: scratch.path,
     GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(resolve(directory, objects)),
   };
-  try {
-    const id = await bytesFrom(directory, ['hash-object', '-w', '--stdin', `--path=${name}`], { env, input: content });
-    return (id && (await bytesFrom(directory, ['cat-file', 'blob', id.toString().trim()], { env }))) ?? content;
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  const id = await bytesFrom(directory, ['hash-object', '-w', '--stdin', `--path=${name}`], { env, input: content });
+  return (id && (await bytesFrom(directory, ['cat-file', 'blob', id.toString().trim()], { env }))) ?? content;
 }
 
 /** A file as git's index stores it. */

@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { exportFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
@@ -76,23 +76,19 @@ function targetsFor({ machines }: LaneContext): readonly Target[] {
  */
 async function checkEarlierSnapshot({ ichor, memory, reports }: LaneContext, checks: Checks): Promise<void> {
   if (memory.snapshot === undefined) return;
-  const folder = await mkdtemp(join(reports, 'decrypted-'));
-  try {
-    const { code, output } = await ichor.run([
-      'etcd',
-      'backup',
-      'decrypt',
-      memory.snapshot.path,
-      '--to',
-      join(folder, 'db'),
-    ]);
-    const bytes = await readFile(join(folder, 'db')).catch(() => Buffer.alloc(0));
-    const isSame = isWhole(bytes) && bytes.subarray(-32).toString('hex') === memory.snapshot.sha256;
-    const found = isSame ? 'intact' : 'checksum mismatch';
-    checks.that('ichor decrypts the earlier snapshot', code === 0 && isSame, code === 0 ? found : lastLine(output));
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(reports, 'decrypted-'));
+  const { code, output } = await ichor.run([
+    'etcd',
+    'backup',
+    'decrypt',
+    memory.snapshot.path,
+    '--to',
+    join(folder.path, 'db'),
+  ]);
+  const bytes = await readFile(join(folder.path, 'db')).catch(() => Buffer.alloc(0));
+  const isSame = isWhole(bytes) && bytes.subarray(-32).toString('hex') === memory.snapshot.sha256;
+  const found = isSame ? 'intact' : 'checksum mismatch';
+  checks.that('ichor decrypts the earlier snapshot', code === 0 && isSame, code === 0 ? found : lastLine(output));
 }
 
 /**

@@ -12,7 +12,8 @@ describe('the excerpt of an evacuation hook’s output', () => {
     ['the last three lines', 'a\nb\n\n  c  \r\nd\n', 'b / c / d'],
     ['no colours', '\u001b[31;1mno such node\u001b[0m', 'no such node'],
     ['no window title sequence', '\u001b]0;owned\u0007done', 'done'],
-    ['no control or text-direction characters', 'a\u0007b\u009bc\u202ed\tz', 'a b c d z'],
+    ['no control or text-direction characters', 'a\u0007b\u0085c\u202ed\tz', 'a b c d z'],
+    ['no eight-bit escape sequence', 'a\u009b2Jb\u009b', 'ab'],
     ['spaces in place of NUL and other control bytes', 'caf\u00e9 \u0000\u0001 ok', 'caf\u00e9   ok'],
   ])('is a single line of plain text that contains %s', (_what, printed, expected) => {
     assert.equal(lastWords(printed), expected);

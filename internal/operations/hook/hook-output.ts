@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util';
 import { redactKeys } from '../../../pkg/pki/index.ts';
 
 /**
@@ -27,13 +28,9 @@ export function lastWords(printed: string): string {
 
 /** Removes colours, cursor movements and bidirectional text controls, but keeps line breaks. */
 function withoutControls(text: string): string {
-  return (
-    text
-      // biome-ignore lint/suspicious/noControlCharactersInRegex: escape sequences are what is looked for.
-      .replaceAll(/\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)?|[@-Z\\-_])/g, '')
-      .replaceAll(/[\r\n]+/g, '\n')
-      .replaceAll(/[^\n\P{C}]+/gu, ' ')
-  );
+  return stripVTControlCharacters(text)
+    .replaceAll(/[\r\n]+/g, '\n')
+    .replaceAll(/[^\n\P{C}]+/gu, ' ');
 }
 
 /** Redacts keys, including one whose beginning is missing because only the end of the output is kept. */

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { devNull, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -62,19 +62,15 @@ interface Destination {
 
 async function encrypt(input: Uint8Array, to: Destination, options: SopsOptions): Promise<Uint8Array> {
   const { form, recipients, path } = to;
-  const folder = await mkdtemp(join(tmpdir(), 'ichor-sops-'));
-  try {
-    // This sops config is safe to write to disk, because it names only public keys.
-    const configFile = join(folder, 'config.yaml');
-    const config = { creation_rules: [{ ...recipients, ...form.rules }], stores: { yaml: { indent: form.indent } } };
-    await writeFile(configFile, JSON.stringify(config));
-    const types = { inputType: form.isBinary ? 'binary' : form.type, outputType: form.type };
-    const sealed = await runSops({ action: 'encrypt', configFile, ...types, input, path }, options);
-    await verify(input, sealed, to, options);
-    return sealed;
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'ichor-sops-'));
+  // This sops config is safe to write to disk, because it names only public keys.
+  const configFile = join(folder.path, 'config.yaml');
+  const config = { creation_rules: [{ ...recipients, ...form.rules }], stores: { yaml: { indent: form.indent } } };
+  await writeFile(configFile, JSON.stringify(config));
+  const types = { inputType: form.isBinary ? 'binary' : form.type, outputType: form.type };
+  const sealed = await runSops({ action: 'encrypt', configFile, ...types, input, path }, options);
+  await verify(input, sealed, to, options);
+  return sealed;
 }
 
 /**
