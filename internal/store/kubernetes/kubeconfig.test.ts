@@ -64,10 +64,45 @@ it('resolves tokenFile relative to the kubeconfig, and strips the trailing newli
   }
 });
 
+const withUser = (user: string): string => `current-context: a
+contexts: [{name: a, context: {cluster: a, user: me}}]
+clusters: [{name: a, cluster: {server: 'https://127.0.0.1:1', certificate-authority: ca.crt}}]
+users: [{name: me, user: ${user}}]
+`;
+
+it.each([
+  ['an empty file before it', '', withUser('{token: mine}')],
+  ['a file of comments before it', '# none yet\n', withUser('{token: mine}')],
+  ['a trailing separator', '', `${withUser('{token: mine}')}---\n`],
+  ['a second document', '', `---\n${withUser('{token: mine}')}---\n${withUser('{token: other}')}`],
+  ['a merge key', '', `shared: &shared {token: mine}\n${withUser('{<<: *shared}')}`],
+  ['UTF-16', '', Buffer.from(`\uFEFF${withUser('{token: mine}')}`, 'utf16le')],
+])('reads a kubeconfig with %s, as kubectl does', async (_, first, second) => {
+  write('first', first);
+  writeFileSync(join(workingDirectory, 'second'), second);
+
+  const { credentials } = (await loadKubeconfig({ workingDirectory, env: { KUBECONFIG: 'first:second' } })).options;
+
+  expect(credentials.kind === 'token' && credentials.token.expose()).toBe('mine');
+});
+
+it('uses an OIDC token until it expires, and then says how to renew it', async () => {
+  const tokenUntil = (exp: number) => `e30.${Buffer.from(JSON.stringify({ exp })).toString('base64url')}.c2ln`;
+  async function resolved(token: string) {
+    const config = `{id-token: ${token}, refresh-token: r, client-id: c, idp-issuer-url: 'https://127.0.0.1:1'}`;
+    write('oidc', withUser(`{auth-provider: {name: oidc, config: ${config}}}`));
+    const { credentials } = (await loadKubeconfig({ ...source, kubeconfig: 'oidc' })).options;
+    return credentials.kind === 'plugin' && (await credentials.resolve()).token?.expose();
+  }
+
+  expect(await resolved(tokenUntil(2 ** 33))).toBe(tokenUntil(2 ** 33));
+  await expect(resolved(tokenUntil(1))).rejects.toThrow(/has expired. To renew it, run kubectl/);
+});
+
 it.each([
   [{ context: 'c' }, /no context named "c"/],
-  [{ kubeconfig: 'missing' }, /cannot be read \(ENOENT\)$/],
-  [{ kubeconfig: 'broken' }, /broken: not a valid kubeconfig$/],
+  [{ kubeconfig: 'missing' }, /missing: does not exist$/],
+  [{ kubeconfig: 'broken' }, /broken: (?!.*hunter2).*is not valid YAML/],
   [{ kubeconfig: 'talos' }, /talos: is a talosconfig/],
   [{ kubeconfig: 'encoded' }, /encoded: is base64/],
   [{ kubeconfig: 'insecure' }, /insecure-skip-tls-verify/],

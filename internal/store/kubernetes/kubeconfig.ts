@@ -1,9 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { getCACertificates } from 'node:tls';
 import type { Cluster, KubeConfig } from '@kubernetes/client-node';
-import { homeDirectory } from '../../../pkg/files/index.ts';
+import { homeDirectory, readLimited, readProblem } from '../../../pkg/files/index.ts';
 import {
   fromKubeconfig,
   type KubeClientOptions,
@@ -13,7 +13,16 @@ import {
 } from '../../../pkg/kube/index.ts';
 import { withPluginPath } from '../../../pkg/kube/transport/kubeconfig.ts';
 import { scanCertificatesInUse } from '../../../pkg/pki/index.ts';
-import { isMapping, mapYamlError, parseYaml } from '../../../pkg/yaml/index.ts';
+import {
+  decodeText,
+  isMapping,
+  mapYamlError,
+  parseDocuments,
+  parseYaml,
+  plainValue,
+  refuseEncrypted,
+  YAML_LIMITS,
+} from '../../../pkg/yaml/index.ts';
 
 /** Selects the management cluster as kubectl does: the flag, `KUBECONFIG`, `~/.kube/config`, then the pod's account. */
 export interface KubeconfigSource extends Pick<KubeconfigOptions, 'loginHost' | 'clock'> {
@@ -49,12 +58,11 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
   const library = await import('@kubernetes/client-node');
   const config = new library.KubeConfig();
   if (files.length === 0) config.loadFromCluster();
-  for (const file of files) append(config, readInto(new library.KubeConfig(), file));
+  for (const file of files) append(config, await readInto(new library.KubeConfig(), file));
   if (source.context !== undefined) config.setCurrentContext(source.context);
 
   const where = files.join(delimiter) || "the pod's service account";
   const cluster = config.getCurrentCluster();
-  if (!cluster) for (const file of files) refuseOtherFile(file);
   const url = URL.parse(cluster?.server ?? '');
   if (cluster && url?.protocol !== 'https:') throw new KubeconfigError(where, 'the server must be an https:// URL');
   if (cluster) config.clusters = [{ ...cluster, caData: await trustOf(cluster, where) }];
@@ -66,30 +74,41 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
   };
 }
 
-/** The library reads any YAML as a kubeconfig without entries, even a line of base64. */
-function refuseOtherFile(file: string): void {
+/** The content of a file, as JSON. As with kubectl, an empty file has no entries, and only the first document counts. */
+async function readJson(file: string): Promise<string> {
+  const bytes = await readLimited(file, YAML_LIMITS.bytes).catch((error: unknown) => {
+    throw new KubeconfigError(file, readProblem(error));
+  });
   const root = mapYamlError(
-    () => parseYaml(readFileSync(file, 'utf8')),
+    () => {
+      const text = decodeText(bytes);
+      refuseEncrypted(text);
+      const [first, second] = parseDocuments(text);
+      return (second === undefined ? parseYaml(text) : plainValue(first)) ?? {};
+    },
     ({ message }) => new KubeconfigError(file, message),
   );
+  if (!isMapping(root)) throw new KubeconfigError(file, 'not a valid kubeconfig');
   // Only a talosconfig has `context` at its top level.
-  if (isMapping(root) && 'context' in root)
+  if ('context' in root && !('clusters' in root))
     throw new KubeconfigError(file, 'is a talosconfig; expected the file that kubectl uses, such as ~/.kube/config');
+  return JSON.stringify(root);
 }
 
-function readInto(config: KubeConfig, file: string): KubeConfig {
+async function readInto(config: KubeConfig, file: string): Promise<KubeConfig> {
+  const json = await readJson(file);
   try {
-    config.loadFromFile(file, { onInvalidEntry: 'filter' });
-    restoreTokenFiles(config, readFileSync(file, 'utf8'), dirname(file));
+    config.loadFromString(json, { onInvalidEntry: 'filter' });
+    config.makePathsAbsolute(dirname(file));
+    restoreTokenFiles(config, json, dirname(file));
     config.users = config.users.map((user) => ({
       ...user,
       exec: user.exec && withPluginPath(user.exec, dirname(file)),
     }));
     return config;
-  } catch (error) {
-    // Report only the error code, because the parser's message quotes the file, which may hold a private key.
-    const { code } = error as NodeJS.ErrnoException;
-    throw new KubeconfigError(file, code === undefined ? 'not a valid kubeconfig' : `cannot be read (${code})`);
+  } catch {
+    // The library's message may quote the file, and with it a private key.
+    throw new KubeconfigError(file, 'not a valid kubeconfig');
   }
 }
 

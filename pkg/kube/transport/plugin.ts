@@ -1,9 +1,13 @@
 import type { RequestOptions } from 'node:https';
+import type { KubeConfig, User } from '@kubernetes/client-node';
 import { clientKeyInUse, Secret } from '../../pki/index.ts';
 import type { Credentials, ResolvedCredentials } from './client.ts';
 import { forgetLogin, logIn } from './login.ts';
 import type { LoginPlugin } from './login-process.ts';
 import { restoreTokenFiles } from './token-files.ts';
+
+const OIDC_EXPIRED =
+  'its OIDC token is missing or has expired. To renew it, run kubectl version with the same kubeconfig and context, or log in again';
 
 /**
  * Credentials that a kubeconfig refers to but does not contain: an exec plugin (cloud logins), an auth provider, a
@@ -21,13 +25,13 @@ export function pluginCredentials(
   about: { where: string; userName: string; context: string | undefined; directory: string | undefined },
   login?: LoginPlugin,
 ): Credentials {
-  let loading: Promise<{ applyToHTTPSOptions(options: RequestOptions): Promise<void> }> | undefined;
+  let loading: Promise<KubeConfig> | undefined;
 
-  async function load() {
-    const { KubeConfig } = await import('@kubernetes/client-node');
-    const config = new KubeConfig();
+  async function load(): Promise<KubeConfig> {
+    const library = await import('@kubernetes/client-node');
+    const config = new library.KubeConfig();
     config.loadFromString(kubeconfig);
-    config.users = config.users.map((user) => ({ ...user, exec: undefined }));
+    config.users = config.users.map((user) => ({ ...withoutRefreshToken(user), exec: undefined }));
     restoreTokenFiles(config, kubeconfig, about.directory ?? '.');
     if (about.context !== undefined) config.setCurrentContext(about.context);
     if (about.directory !== undefined) config.makePathsAbsolute(about.directory);
@@ -42,14 +46,22 @@ export function pluginCredentials(
     async resolve(): Promise<ResolvedCredentials> {
       loading ??= load();
       const options: RequestOptions = {};
-      await (await loading).applyToHTTPSOptions(options);
+      const config = await loading;
+      await config.applyToHTTPSOptions(options);
       const resolved = { ...(login && (await logIn(login))), ...readOptions(options) };
       if (resolved.token === undefined && resolved.certificatePem === undefined) {
-        throw new Error('the plugin returned no token and no certificate');
+        const isOidc = config.getCurrentUser()?.authProvider?.name === 'oidc';
+        throw new Error(isOidc ? OIDC_EXPIRED : 'the plugin returned no token and no certificate');
       }
       return resolved;
     },
   };
+}
+
+/** Only kubectl renews an OIDC token. A refresh token may work just once, and Ichor would not save the next one. */
+function withoutRefreshToken(user: User): User {
+  if (user.authProvider?.name !== 'oidc') return user;
+  return { ...user, authProvider: { name: 'oidc', config: { ...user.authProvider.config, 'refresh-token': '' } } };
 }
 
 function readOptions(options: RequestOptions): ResolvedCredentials {
