@@ -146,6 +146,10 @@ export interface ClusterStore extends DocumentStore {
   listRejected?(): Promise<readonly RejectedOperation[]>;
   /** Renames the damaged and leftover files of a directory that no operation can use, and returns their new paths. */
   setAsideDamaged?(): Promise<readonly string[]>;
+  /** The documents for an earlier key that this user lacks, if no node depends on them. `setAsideDamaged` moves them too. */
+  lockedDocuments?(): Promise<readonly string[]>;
+  /** Makes this store read the locked documents as missing, and returns their names. Only for a command that just reports. */
+  overlookLocked?(): Promise<readonly string[]>;
   /** The process that a directory's lock names, alive or not. */
   lockOwner?(): Promise<LockOwner | undefined>;
   /** When the holder of a TalosCluster's Lease last renewed it. */

@@ -7,7 +7,7 @@ import {
   unansweredLines,
   withUnreadSource,
 } from '../../operations/recovery/declaration.ts';
-import { clearLeftovers } from '../../operations/recovery/leftovers.ts';
+import { clearLeftovers, overlookLocked } from '../../operations/recovery/leftovers.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import { withImpliedTargets } from '../../operations/resume.ts';
 import { hasTimedOut } from '../../operations/timed-out.ts';
@@ -37,6 +37,7 @@ export async function clearTheWay(
   { rotation }: RotationRequest,
 ): Promise<void> {
   if (!flag(options, 'dryRun')) for (const line of await clearLeftovers(store, rotation?.compromised)) output.say(line);
+  else if (rotation?.compromised) for (const line of await overlookLocked(store)) output.say(line);
 }
 
 /** Records the leak, if the request declares one. Returns a function that throws a later refusal of the request. */

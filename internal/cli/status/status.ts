@@ -28,6 +28,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const expiresBefore = expiryLimit(invocation.options, clock.now());
   await using cluster = await openTarget(invocation, { readOnly: true, bundle: true, assesses: true });
   const { store } = cluster;
+  await store.overlookLocked?.();
   const ports = { store, connections: await environment.connections(), clock };
   using view = createClusterView(ports);
   using display = announceActivity(environment);

@@ -1,5 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepChanges } from '../../store/changes.ts';
+import { lossWithout } from '../../store/dispensable-documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { addLeaks, leaksIn } from '../../store/leaked-secrets.ts';
@@ -18,12 +19,25 @@ export async function dropOperation(store: ClusterStore, operation: TalosOperati
   await store.deleteOperation(operation.metadata.name);
 }
 
-/** Moves damaged files out of the way of a leak response or a backup, and returns a warning for each. */
+/** Moves damaged and locked files out of the way of a leak response or a backup, and returns the warnings. */
 export async function setAsideDamaged(store: ClusterStore): Promise<string[]> {
+  const locked = (await store.lockedDocuments?.()) ?? [];
   const copies = (await store.setAsideDamaged?.()) ?? [];
-  return copies.map(
-    (path) => `warning: moved a damaged or leftover file to ${path}. The status reports it until you delete it`,
-  );
+  return [
+    ...locked.map(lockedWarning),
+    ...copies.map(
+      (path) => `warning: moved a damaged or leftover file to ${path}. The status reports it until you delete it`,
+    ),
+  ];
+}
+
+/** Lets a dry run of a leak response plan without the files that the response would move, and returns the warnings. */
+export async function overlookLocked(store: ClusterStore): Promise<string[]> {
+  return ((await store.overlookLocked?.()) ?? []).map(lockedWarning);
+}
+
+function lockedWarning(name: string): string {
+  return `warning: none of your keys opens documents/${name}, so Ichor continues without ${lossWithout(name)}`;
 }
 
 /** Removes what would needlessly stop a rotation, and returns the lines to print. */

@@ -11,6 +11,7 @@ import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { blocksNothing, hasRefusedSource, isLeakResponse, isRefused } from '../../rotation/queue.ts';
 import { fix, runAbort } from '../../rotation/remedies/remedy.ts';
+import { lossWithout } from '../../store/dispensable-documents.ts';
 import { isDamagedCopy } from '../../store/documents.ts';
 import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
 import { factsOf } from '../admission/facts.ts';
@@ -29,6 +30,10 @@ export interface IdleOperations {
   readonly isFirst?: boolean;
 }
 
+const UNLOCK: NextStep = fix(
+  'With both the earlier and the current key, ichor config apply encrypts each such file again. If the earlier key is gone, move the files out of the directory, and continue without what they hold.',
+);
+
 /** Reports the refused operations, and the operation in progress if no process is running it. */
 export async function readIdleOperations(
   cluster: ClusterContext,
@@ -38,10 +43,17 @@ export async function readIdleOperations(
   const refused = await readRefused(cluster.store);
   const damaged =
     cluster.store.directory === undefined ? [] : (await cluster.store.listDocuments()).filter(isDamagedCopy);
+  const locked = (await cluster.store.lockedDocuments?.()) ?? [];
   const findings = [
     ...refused.map(refusalFinding),
     ...damaged.map(
       (name): Finding => ({ kind: 'Unreadable', message: `documents/${name} is a damaged or leftover file` }),
+    ),
+    ...locked.map(
+      (name): Finding => ({
+        kind: 'Unreadable',
+        message: `none of your keys opens documents/${name}, which holds ${lossWithout(name)}`,
+      }),
     ),
   ];
   // An abort removes the records before the operation.
@@ -58,7 +70,7 @@ export async function readIdleOperations(
     operationStanding(underWay).state === 'Blocked' ||
     !(await isUnattended(cluster, underWay, machines))
   )
-    return { findings, step: refused[0] ? refusalStep(refused[0]) : salvage };
+    return { findings, step: refused[0] ? refusalStep(refused[0]) : locked.length > 0 ? UNLOCK : salvage };
   const { name } = underWay.metadata;
   const message = `operation ${name} is unfinished in ${underWay.status.stage}, and no process is running it`;
   return {

@@ -13,7 +13,7 @@ import { StoreError } from '../error.ts';
 import { readEvidence } from '../evidence.ts';
 import { createFile, ensureDirectory, removeFile } from '../files/atomic-file.ts';
 import { type BundleFiles, openBeside, readBundleFile } from '../files/bundle-files.ts';
-import { documentPath } from '../files/document-files.ts';
+import { documentPath, lockedDocuments } from '../files/document-files.ts';
 import { isRecordFile, isRotationFile } from '../key-files.ts';
 import { ownerIn } from '../key-record.ts';
 import { hasMovedOn } from '../knowledge.ts';
@@ -42,12 +42,13 @@ export async function setAsideDamaged(
       copies.push(copy);
     }
   }
+  await move((await lockedDocuments(at)).map((name) => documentPath(at.directory, name)));
   await move([...(await damagedDocuments(at, documents)), ...(await damagedOperations(at))]);
   await move(await uselessRotationFiles(at, documents, await listOperations()));
   return copies;
 }
 
-/** Whether an error is about the content of a file. One that this user merely cannot decrypt is not damaged. */
+/** Whether an error is about the content of a file, and not about the key that opens it. */
 function isDamage(error: unknown): error is StoreError | BundleError {
   if (error instanceof StoreError) return error.kind === 'malformed';
   return error instanceof BundleError && (error.kind === 'malformed' || error.kind === 'missing');

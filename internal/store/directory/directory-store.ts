@@ -23,7 +23,13 @@ import {
   unarchivedBundles,
   writeRecordFile,
 } from '../files/bundle-files.ts';
-import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from '../files/document-files.ts';
+import {
+  createDocumentFiles,
+  documentPath,
+  lockedDocuments,
+  plainKeyDocuments,
+  sealedOtherwise,
+} from '../files/document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from '../files/file-system.ts';
 import { credentialPath, EXPORT_MARKER } from '../files/layout.ts';
 import { replacedTalosCa, settlePreviousFiles } from '../files/settle-previous.ts';
@@ -155,6 +161,8 @@ class DirectoryStore implements EmbeddedStore {
   #isOperating = false;
   /** Whether the bundle was already outdated when the lock was taken, and so when the admission checked it. */
   #wasOutdated = false;
+  /** The documents that {@link overlookLocked} has hidden. */
+  #overlooked: readonly string[] = [];
 
   constructor(options: EmbeddedStoreOptions, files: StoreFileSystem, found: Inspection) {
     const { directory, clock = createSystemClock(), processes = createProcesses(), random = randomBytes } = options;
@@ -189,6 +197,7 @@ class DirectoryStore implements EmbeddedStore {
     const stored = createDocumentFiles(this.#bundles);
     this.#documentFiles = {
       ...stored,
+      readDocument: async (name) => (this.#overlooked.includes(name) ? undefined : stored.readDocument(name)),
       writeDocument: async (...write) => {
         const path = documentPath(directory, write[0]);
         // Let git track `encryption-patch.yaml` if it is encrypted, because configs generated from the bundle need it.
@@ -343,6 +352,15 @@ class DirectoryStore implements EmbeddedStore {
 
   listDocuments(): Promise<readonly string[]> {
     return this.#documents.listDocuments();
+  }
+
+  lockedDocuments(): Promise<readonly string[]> {
+    return lockedDocuments(this.#bundles);
+  }
+
+  async overlookLocked(): Promise<readonly string[]> {
+    this.#overlooked = await this.lockedDocuments();
+    return this.#overlooked;
   }
 
   setAsideDamaged(): Promise<readonly string[]> {

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import {
   type BundleCredentials,
   type BundleDocument,
@@ -21,6 +21,7 @@ import {
 } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { ALL_RECIPIENTS, commandLine } from '../command-line.ts';
+import { lossWithout } from '../dispensable-documents.ts';
 import { missingBundle, StoreError } from '../error.ts';
 import { isRecordFile } from '../key-files.ts';
 import { readExport } from '../read-export.ts';
@@ -156,13 +157,13 @@ export async function detachBundleFile(at: BundleFiles): Promise<void> {
 
 /**
  * Decrypts a file that is stored beside the bundle. If the bundle's recipients have changed, the file may still be
- * encrypted for the old ones, and the error says how to fix that.
+ * encrypted for the old ones, and the error says how to go on with the old key, and without it.
  */
 export async function openBeside(at: BundleFiles, bytes: Uint8Array, path: string): Promise<string> {
   try {
     return Buffer.from(await decryptFile(bytes, { path, ...at.credentials })).toString('utf8');
   } catch (cause) {
-    if (!(cause instanceof BundleError) || cause.kind !== 'wrong-key') throw cause;
+    if (!(cause instanceof BundleError) || !['wrong-key', 'identity', 'passphrase'].includes(cause.kind)) throw cause;
     const { encryption, byPassphrase } = await readBundleFile(at);
     const recipients = encryption === 'age' && !byPassphrase ? ['--recipient', ALL_RECIPIENTS] : [];
     const step = commandLine([
@@ -175,7 +176,12 @@ export async function openBeside(at: BundleFiles, bytes: Uint8Array, path: strin
       ...recipients,
     ]);
     const problem = `${cause.message.slice(path.length + 2)}. If the bundle's recipients have changed, someone who can open both files must encrypt this one again: ${step}`;
-    throw new BundleError('wrong-key', { path }, problem);
+    const loss = lossWithout(basename(path));
+    const otherwise =
+      loss === undefined
+        ? 'the nodes may use what it holds, so read their secrets into a new directory: ichor cluster import --dir NEW_DIRECTORY'
+        : `move it out of the directory. You then lose ${loss}`;
+    throw new BundleError(cause.kind, { path }, `${problem}\nIf the key of this file is gone, ${otherwise}`);
   }
 }
 

@@ -1,7 +1,8 @@
 import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type BundleDocument, encryptionOf } from '../../../pkg/bundle/index.ts';
+import { type BundleDocument, BundleError, encryptionOf } from '../../../pkg/bundle/index.ts';
 import { parseDocuments, plainValue } from '../../../pkg/yaml/index.ts';
+import { lossWithout } from '../dispensable-documents.ts';
 import {
   checkCondition,
   checkDocumentName,
@@ -101,6 +102,22 @@ export async function sealedOtherwise(at: BundleFiles): Promise<string[]> {
   const found: string[] = [];
   for (const name of names.filter((each) => !UNSEALED.includes(each)))
     if (!(await isSealedAlike(at, documentPath(at.directory, name)))) found.push(name);
+  return found;
+}
+
+/**
+ * Lists the stored files that are encrypted for other keys than the bundle, none of which this user has, and on which no
+ * node depends.
+ */
+export async function lockedDocuments(at: BundleFiles): Promise<string[]> {
+  const isWrongKey = (error: unknown): boolean => error instanceof BundleError && error.kind === 'wrong-key';
+  const documents = createDocumentFiles(at);
+  const found: string[] = [];
+  for (const name of (await documents.listDocuments()).filter(lossWithout)) {
+    // A damaged file is reported when it is read.
+    if (await isSealedAlike(at, documentPath(at.directory, name)).catch(() => true)) continue;
+    if (await documents.readDocument(name).then(() => false, isWrongKey)) found.push(name);
+  }
   return found;
 }
 
