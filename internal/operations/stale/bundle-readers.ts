@@ -3,15 +3,14 @@ import { basename, relative, resolve } from 'node:path';
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { type BundleDocument, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
 import { namedReaders, UNNAMED_READER } from '../../../pkg/bundle/open-file.ts';
-import { configuredKeys, nameForRules, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
-import { messageOf } from '../../../pkg/errors/index.ts';
+import { namesIn } from '../../../pkg/bundle/sops/readers.ts';
 import { readLimited, shellQuote } from '../../../pkg/files/index.ts';
-import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { encryptedCopiesOf, isBundle } from './encrypted-copies.ts';
+import { sopsRuleOf } from './sops-rule.ts';
 
 /** A file with the keys that it names. */
 interface KeyList {
@@ -20,8 +19,8 @@ interface KeyList {
   readonly problem?: string;
 }
 
-/** The keys of the rule that matches the bundle, and the config that has it. */
-type SopsRule = KeyList & { readonly path: string };
+/** The keys of the bundle's SOPS rule. That of an imported copy may match only its source. */
+type RuleKeys = KeyList & { readonly isOfSource: boolean };
 
 type BundleStore = Pick<ClusterStore, 'directory' | 'readBundle'>;
 
@@ -56,7 +55,7 @@ export async function readReaders(
   if (encryption === undefined) return { found: isLeak ? await readersOfCopies(store, directory, rotation) : [] };
 
   const name = relative(directory, document.path);
-  const [config, source] = [await configOf(document), await sourceOf(rotation?.to?.path)];
+  const [config, source] = [await configOf(document, directory), await sourceOf(rotation?.to?.path)];
   const unlisted =
     config && addsReaders(config, readers)
       ? [`${name} opens with ${shown(readers)}, but its rule in ${config.name} lists ${shown(config.keys)}.`]
@@ -68,6 +67,10 @@ export async function readReaders(
       'risk',
       ...missing,
       isLeak && `The new secrets in ${name} open with ${shown(readers)}.`,
+      isLeak &&
+        encryption === 'sops' &&
+        config === undefined &&
+        `No SOPS rule matches ${name}, so Ichor cannot tell whether you have removed one of these keys.`,
       isLeak && others.length > 0 && `${source?.name} holds the new secrets, and also opens with ${shown(others)}.`,
     ),
     ...notes(readers.length > 1 ? 'check' : 'background', !isLeak && `${name} opens with ${shown(readers)}.`),
@@ -76,41 +79,16 @@ export async function readReaders(
   return isLeak || missing.length > 0 ? { found, step: removalStep(document, config, reseal) } : { found };
 }
 
-/** Keys that open a SOPS bundle, though its rule no longer lists them. */
-export interface RemovedReaders {
-  readonly keys: string;
-  readonly bundle: string;
-  readonly config: string;
-  /** What locks them out, from any folder. */
-  readonly commands: string;
-}
-
-/** The keys that the owner has removed from the bundle's SOPS rule, if the rule differs in no other way. */
-export async function removedReaders(store: BundleStore): Promise<RemovedReaders | undefined> {
-  if (store.directory === undefined) return undefined;
-  const document = await store.readBundle();
-  const { path, readers = [] } = document;
-  const config = await configOf(document);
-  if (config === undefined || addsReaders(config, readers) || lacks(config, readers).length === 0) return undefined;
-  // sops looks for its config from the working directory.
-  const [sops, file] = [`sops --config ${shellQuote(config.path)}`, shellQuote(resolve(path))];
-  return {
-    keys: shown(readers.filter((key) => !config.keys.includes(key))),
-    bundle: path,
-    config: config.path,
-    commands: `${sops} updatekeys --yes ${file} && ${sops} rotate -i ${file}`,
-  };
-}
-
 /** Whether `sops updatekeys` would let another key open the bundle. */
 function addsReaders(config: KeyList | undefined, readers: readonly string[]): boolean {
   return readers.length > 0 && config !== undefined && config.keys.some((key) => !readers.includes(key));
 }
 
-function removalStep(document: BundleDocument, config: KeyList | undefined, reseal: string | undefined): string {
+function removalStep(document: BundleDocument, config: RuleKeys | undefined, reseal: string | undefined): string {
   const { path, encryption, readers = [], sopsConfig } = document;
   const when = reseal === undefined ? 'first' : 'before you commit or export';
-  if (encryption === 'age' || addsReaders(config, readers) || config?.problem !== undefined) {
+  // `sops updatekeys` needs a rule that matches the file itself.
+  if (config === undefined || config.isOfSource || config.problem !== undefined || addsReaders(config, readers)) {
     const how = encryption === 'age' ? '' : ', as with sops rotate -i --rm-age KEY FILE';
     const text = `If a key is unsafe, encrypt the bundle again without it ${when}${how}.`;
     return reseal === undefined ? text : `${text} Then run: ${reseal}`;
@@ -119,9 +97,7 @@ function removalStep(document: BundleDocument, config: KeyList | undefined, rese
   const sops = sopsConfig === undefined ? 'sops' : `sops --config ${shellQuote(sopsConfig)}`;
   const commands = [`${sops} updatekeys ${file}`, `${sops} rotate -i ${file}`, reseal ?? []].flat().join(' && ');
   const action =
-    lacks(config, readers).length > 0
-      ? 'Remove unlisted keys'
-      : `If a key is unsafe, drop it from ${config?.name ?? '.sops.yaml'}`;
+    lacks(config, readers).length > 0 ? 'Remove unlisted keys' : `If a key is unsafe, drop it from ${config.name}`;
   return `${action} ${when}. Beside the bundle, run: ${commands}`;
 }
 
@@ -150,21 +126,16 @@ function lacks(list: KeyList | undefined, readers: readonly string[]): string[] 
   return missing.length > 0 ? [`${shown(missing)} can open the new secrets, though not listed in ${name}.`] : [];
 }
 
-async function configOf({ path, encryption, sopsConfig }: BundleDocument): Promise<SopsRule | undefined> {
-  const config = encryption === 'sops' ? (sopsConfig ?? sopsConfigFor(resolve(path))) : undefined;
-  if (config === undefined) return undefined;
-  const name = basename(config);
-  try {
-    const bytes = await readLimited(config, YAML_LIMITS.bytes);
-    return { name, path: config, keys: configuredKeys(bytes, nameForRules(config, resolve(path))) };
-  } catch (error) {
-    return {
-      name,
-      path: config,
-      keys: [],
-      problem: `Ichor cannot compare the recipients with ${config}: ${printable(messageOf(error))}`,
-    };
-  }
+async function configOf(document: BundleDocument, directory: string): Promise<RuleKeys | undefined> {
+  const rule = document.encryption === 'sops' ? await sopsRuleOf(document, directory) : undefined;
+  if (rule === undefined) return undefined;
+  const { config, matched, groups, problem } = rule;
+  return {
+    name: basename(config),
+    keys: namesIn(groups),
+    isOfSource: matched !== resolve(document.path),
+    ...(problem && { problem: `Ichor cannot compare the recipients with ${config}: ${problem}` }),
+  };
 }
 
 /** The readers of the `--to` file, if it is still there. Its path may end in `#NAME`. */

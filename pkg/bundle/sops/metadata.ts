@@ -11,7 +11,7 @@ import {
 } from '../../yaml/index.ts';
 import { BundleError } from '../error.ts';
 import { readingYaml } from '../source.ts';
-import { keysOfRule } from './readers.ts';
+import { groupsOfRule, namesIn } from './readers.ts';
 
 /** The metadata of a SOPS file, which can be read without decrypting it. */
 export interface SopsFile {
@@ -59,7 +59,7 @@ export function recipientsOf({ metadata }: SopsFile, path: string): Mapping {
 /** The names of a file's keys. None if it has a key of an unknown type, for which Ichor refuses to encrypt. */
 export function sopsReaders(file: SopsFile, path: string): string[] {
   try {
-    return keysOfRule(recipientsOf(file, path));
+    return namesIn(groupsOfRule(recipientsOf(file, path)));
   } catch {
     return [];
   }
@@ -68,6 +68,27 @@ export function sopsReaders(file: SopsFile, path: string): string[] {
 /** The part of a creation rule that selects which values are encrypted. */
 export function rulesOf({ metadata }: SopsFile): Mapping {
   return Object.fromEntries(Object.entries(metadata).filter(([name]) => RULE.test(name)));
+}
+
+/** The secrets that a SOPS file does not encrypt. */
+export interface SopsGaps {
+  /** Their paths, such as `secrets.bootstraptoken`. */
+  readonly fields: readonly string[];
+  /** The setting that selects the encrypted values, as in a creation rule. */
+  readonly rule: string;
+}
+
+/** Finds the fields of a SOPS file that have one of these plain values; `undefined` for any other file. */
+export function sopsGaps(text: string, values: readonly string[], path: string): SopsGaps | undefined {
+  const file = readSopsFile(text, path);
+  if (file === undefined) return undefined;
+  const fieldsIn = (node: unknown, at: readonly string[]): string[] => {
+    if (typeof node === 'string') return values.includes(node.trim()) ? [at.join('.')] : [];
+    return Object.entries(node ?? {}).flatMap(([name, inner]) => fieldsIn(inner, [...at, name]));
+  };
+  const fields = parseDocuments(text).flatMap((document) => fieldsIn(plainValue(document), []));
+  const settings = Object.entries(rulesOf(file)).filter(([name]) => name !== 'mac_only_encrypted');
+  return fields.length > 0 ? { fields, rule: settings.map((each) => each.join(': ')).join(', ') } : undefined;
 }
 
 function keyGroupOf(group: Mapping, path: string): Mapping {

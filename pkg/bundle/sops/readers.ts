@@ -1,35 +1,66 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { decodeText, fieldAt, isMapping, listAt, parseYaml, stringAt } from '../../yaml/index.ts';
+import { decodeText, fieldAt, isMapping, listAt, parseDocuments, plainValue, stringAt } from '../../yaml/index.ts';
 
-/** The fields of a creation rule or a key group that list keys. */
-const KEY_FIELDS = ['age', 'pgp', 'kms', 'gcp_kms', 'hckms', 'azure_keyvault', 'hc_vault', 'hc_vault_transit_uri'];
+/** The fields of a creation rule or a key group that list keys, each with its type in the flags of `sops rotate`. */
+const KEY_FIELDS: Readonly<Record<string, string>> = {
+  age: 'age',
+  pgp: 'pgp',
+  kms: 'kms',
+  gcp_kms: 'gcp-kms',
+  hckms: 'hckms',
+  azure_keyvault: 'azure-kv',
+  hc_vault: 'hc-vault-transit',
+  hc_vault_transit_uri: 'hc-vault-transit',
+};
 
-/** The keys of a creation rule. A key has the same name however the rule spells it. */
-export function keysOfRule(rule: unknown): string[] {
+/** A key that a creation rule lists. */
+export interface SopsKey {
+  /** The same however the rule spells the key. */
+  readonly name: string;
+  /** Its type and value in the flags of `sops rotate`. Absent if a flag cannot name it. */
+  readonly flag?: { readonly type: string; readonly value: string };
+}
+
+/** The keys of a creation rule, by key group. */
+export function groupsOfRule(rule: unknown): SopsKey[][] {
   const groups = listAt(rule, 'key_groups');
-  return [...new Set((groups.length > 0 ? groups : [rule]).flatMap(keysOfGroup))];
+  return (groups.length > 0 ? groups : [rule]).map(keysOfGroup);
 }
 
-function keysOfGroup(group: unknown): string[] {
-  const own = KEY_FIELDS.flatMap((field) =>
-    [fieldAt(group, field) ?? []]
-      .flat()
-      .map((key) => (isMapping(key) ? (key.arn ?? key.resource_id ?? key.key_id ?? azureKey(key)) : key))
-      .flatMap((keys) => String(keys).split(/[,\n]/))
-      .map((key) => nameOf(field, key.trim())),
+/** The names of the keys in some key groups. */
+export function namesIn(groups: readonly (readonly SopsKey[])[]): string[] {
+  return [...new Set(groups.flat().map(({ name }) => name))];
+}
+
+function keysOfGroup(group: unknown): SopsKey[] {
+  const own = Object.entries(KEY_FIELDS).flatMap(([field, type]) =>
+    [fieldAt(group, field) ?? []].flat().flatMap((key) => {
+      const isNameable = !fieldAt(key, 'context') && !fieldAt(key, 'aws_profile');
+      return valuesOf(key).map((value) => ({
+        name: nameOf(field, value),
+        ...(isNameable && { flag: { type, value } }),
+      }));
+    }),
   );
-  return [...own.filter((key) => key !== ''), ...listAt(group, 'merge').flatMap(keysOfGroup)];
+  return [...own.filter(({ name }) => name !== ''), ...listAt(group, 'merge').flatMap(keysOfGroup)];
 }
 
-function azureKey(key: unknown): string {
-  return `${stringAt(key, 'vaultUrl')}/keys/${stringAt(key, 'key')}`;
+function valuesOf(key: unknown): string[] {
+  if (!isMapping(key))
+    return String(key ?? '')
+      .split(/[,\n]/)
+      .map((each) => each.trim());
+  if (key.arn !== undefined) return [[key.arn, key.role].filter(Boolean).join('+')];
+  return [
+    String(key.resource_id ?? key.key_id ?? [key.vaultUrl, 'keys', key.key, key.version].filter(Boolean).join('/')),
+  ];
 }
 
 /** Drops what does not identify a key: a fingerprint's spaces, an AWS role, an Azure version or an SSH comment. */
 function nameOf(field: string, key: string): string {
   if (field === 'pgp') return key.replaceAll(' ', '').toUpperCase();
-  if (field === 'kms') return key.replace(/\+arn:.*/, '');
+  if (field === 'kms') return key.replace(/\+.*/, '');
   if (field === 'azure_keyvault') return key.replace(/(\/keys\/[^/]+).*/, '$1');
   return key.split(/\s+/, 2).join(' ');
 }
@@ -47,10 +78,11 @@ export function nameForRules(config: string, path: string): string {
   return path.startsWith(folder) ? path.slice(folder.length) : path;
 }
 
-/** The keys of the first rule in a `.sops.yaml` that matches a name. Throws if the file is invalid. */
-export function configuredKeys(config: Uint8Array, name: string): string[] {
-  const rules = listAt(parseYaml(decodeText(config)), 'creation_rules');
-  return keysOfRule(rules.find((rule) => goRegExp(stringAt(rule, 'path_regex') ?? '').test(name)));
+/** The keys of the first rule in a `.sops.yaml` that matches a name, if one does. Throws if the file is invalid. */
+export function configuredGroups(config: Uint8Array, name: string): SopsKey[][] | undefined {
+  const rules = listAt(plainValue(parseDocuments(decodeText(config))[0]), 'creation_rules');
+  const rule = rules.find((each) => goRegExp(stringAt(each, 'path_regex') ?? '').test(name));
+  return rule === undefined ? undefined : groupsOfRule(rule);
 }
 
 /** Translates the parts of Go's syntax that paths use, and refuses those that JavaScript would misread. */

@@ -102,9 +102,11 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const refused = await run(respond);
 
     exited(refused, 'refused');
-    expect(refused.stderr).toContain(`${short(departed)} would open the new secrets`);
+    expect(refused.stderr).toContain(`${departed.recipient} would open the new secrets`);
     expect(await sh('git diff --name-only')).toBe('.sops.yaml\n');
-    expect(exited(await run('cluster status --dir prod --check'), 'check-failed')).toMatch(/leaked.*updatekeys/s);
+    expect(exited(await run('cluster status --dir prod --check'), 'check-failed')).toMatch(
+      /leaked.*sops rotate -i --rm-age/s,
+    );
     await sh(`cd /; ${/Run: (sops .*)/.exec(refused.stderr)[1]}`);
     exited(await run(respond));
     await commit();
@@ -153,19 +155,22 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
   it.each([
     ['instead', [owner, stranger]],
     ['as well', [owner, departed, stranger]],
-  ])('gets a warning without updatekeys if the rule lists another key %s', async (_, users) => {
-    const { run, sh, allow } = await aRepository();
-    allow(...users);
+  ])(
+    'gets a warning without updatekeys from an ordinary rotation if the rule lists another key %s',
+    async (_, users) => {
+      const { run, sh, allow } = await aRepository();
+      allow(...users);
 
-    const said = exited(await run(`${TOKEN} --compromised --yes`));
+      const said = exited(await run(`${TOKEN} --yes`));
 
-    expect(said).toContain(
-      `opens with ${short(owner)}, ${short(departed)}, but its rule in .sops.yaml lists ${users.map(short).join(', ')}.`,
-    );
-    expect(said).not.toContain('updatekeys');
-    await sh(/sops rotate .*FILE/.exec(said)[0].replace('KEY', departed.recipient).replace('FILE', BUNDLE));
-    expect(await sh(`cat ${BUNDLE}`)).not.toContain(departed.recipient);
-  });
+      expect(said).toContain(
+        `opens with ${short(owner)}, ${short(departed)}, but its rule in .sops.yaml lists ${users.map(short).join(', ')}.`,
+      );
+      expect(said).not.toContain('updatekeys');
+      await sh(/sops rotate .*FILE/.exec(said)[0].replace('KEY', departed.recipient).replace('FILE', BUNDLE));
+      expect(await sh(`cat ${BUNDLE}`)).not.toContain(departed.recipient);
+    },
+  );
 
   it("is removed before the push, on a summary's last screen", async () => {
     const { run } = await aRepository({ isTerminal: true, size: { columns: 80, rows: 24 } });
