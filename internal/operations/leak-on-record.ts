@@ -1,24 +1,21 @@
+import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
 import { knownLeaks } from '../engine/leaks/exposure.ts';
 import { keyGuard } from '../store/directory/tracked-keys.ts';
 import type { KeyGuard } from '../store/files/atomic-file.ts';
-import { readLeaks } from '../store/leaked-secrets.ts';
+import { hasHadLeak } from '../store/leaked-secrets.ts';
 import type { ClusterContext } from './cluster-view.ts';
 import { draftOperation } from './operations.ts';
 import { REPAIR } from './recovery/inspect.ts';
 
-/** Whether the store lists a leak, or the cluster does if it answers. A new import or a clone may have no list. */
-export async function hasLeakOnRecord({ store, view, clock }: ClusterContext): Promise<boolean> {
-  if ((await readLeaks(store)).length > 0) return true;
-  const seen = await view.observe(draftOperation(REPAIR, clock.now())).catch(() => undefined);
-  return seen !== undefined && (await knownLeaks(store, view.session, seen.machines)).length > 0;
+/** {@link hasHadLeak}, with the cluster's list if the cluster answers. */
+export function hasLeakOnRecord({ store, view, clock }: ClusterContext): Promise<boolean> {
+  return hasHadLeak(store, async (): Promise<LeakedSecret[]> => {
+    const seen = await view.observe(draftOperation(REPAIR, clock.now())).catch(() => undefined);
+    return seen === undefined ? [] : knownLeaks(store, view.session, seen.machines);
+  });
 }
 
-/** The guard for this cluster's credentials. */
+/** The guard for the renewal of this cluster's credentials. */
 export function guardAfterLeak(cluster: ClusterContext): KeyGuard {
   return keyGuard(() => hasLeakOnRecord(cluster));
-}
-
-/** As {@link guardAfterLeak}, for a cluster that is down. */
-export function guardByStore(store: Parameters<typeof readLeaks>[0]): KeyGuard {
-  return keyGuard(async () => (await readLeaks(store)).length > 0);
 }

@@ -27,6 +27,14 @@ export async function readLeaks(store: Reader): Promise<LeakedSecret[]> {
   return mergeLeaks(listed, operations?.flatMap(leaksIn) ?? []);
 }
 
+/**
+ * Whether the cluster has had a leak. A new import or a clone may have no list, so a caller that can reach the cluster
+ * passes `askCluster`.
+ */
+export async function hasHadLeak(store: Reader, askCluster?: () => Promise<readonly LeakedSecret[]>): Promise<boolean> {
+  return (await readLeaks(store)).length > 0 || ((await askCluster?.()) ?? []).length > 0;
+}
+
 /** The entries that an operation carries. Those that it has replaced are revoked. */
 export function leaksIn(operation: TalosOperation): LeakedSecret[] {
   const text = operation.metadata.annotations[LEAKED_ANNOTATION];

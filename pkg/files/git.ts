@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readFile, realpath, stat } from 'node:fs/promises';
-import { dirname, join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 
 export const GIT_TIMEOUT_MS = 30_000;
 
@@ -53,6 +53,31 @@ export async function trackedByGit(directory: string, names: readonly string[]):
       (_error, stdout) => done(names.filter((name) => stdout.split('\0').includes(name))),
     );
   });
+}
+
+/** Whether a file is in git's index. If git is missing or fails inside a work tree, the answer is its error. */
+export async function trackingOf(path: string): Promise<boolean | { readonly gitError: string }> {
+  const cwd = await realpath(dirname(path)).catch(() => undefined);
+  if (cwd === undefined || !(await hasGitAbove(cwd))) return false;
+  return new Promise((done) => {
+    const args = ['--literal-pathspecs', 'ls-files', '--', basename(path)];
+    execFile('git', args, { cwd, timeout: GIT_TIMEOUT_MS }, (error, stdout, stderr) => {
+      if (error === null) return done(stdout !== '');
+      const silent =
+        error.code === 'ENOENT' ? 'git: command not found' : `git ended with ${error.signal ?? error.code}`;
+      done({ gitError: stderr.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim() || silent });
+    });
+  });
+}
+
+/** Unlike {@link workTreeOf}, this counts a repository that is closed to this user, or is not mounted. */
+async function hasGitAbove(folder: string): Promise<boolean> {
+  const isHere = await stat(join(folder, '.git', 'HEAD')).then(
+    () => true,
+    // In a linked work tree or a submodule, `.git` is a file.
+    ({ code }: NodeJS.ErrnoException) => code !== 'ENOENT',
+  );
+  return isHere || (folder !== dirname(folder) && hasGitAbove(dirname(folder)));
 }
 
 /** The files in git's index, at any depth below `directory`, whose names match one of these patterns. */

@@ -6,6 +6,7 @@ export {
   isIgnoredByGit,
   trackedBelow,
   trackedByGit,
+  trackingOf,
   visibleToGit,
 } from './git.ts';
 export { committedInGit, stagedInGit, storedByGit } from './git-content.ts';

@@ -7,7 +7,6 @@ import { finishCredentials, settleLeftovers } from '../../operations/handoff/fin
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { type MergedFile, mergeIntoHome, planMerge } from '../../operations/handoff/merge.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
-import { guardAfterLeak } from '../../operations/leak-on-record.ts';
 import { nextOf, operationUnderWay } from '../../operations/operations.ts';
 import { formerEndpoints } from '../../operations/restore/present.ts';
 import { restoreBundle } from '../../operations/restore/restore.ts';
@@ -130,7 +129,7 @@ async function handOver(
       `To complete the hand-off, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`,
     ].join('\n');
   }
-  if (flag(options, 'merge')) await checkMerge(invocation, { cluster, view });
+  if (flag(options, 'merge')) await checkMerge(invocation, cluster);
   const ask = flag(options, 'yes') ? undefined : environment.ask;
   if (ask) say(steps.join('\n'));
   if (ask && !(await ask.confirm(`${await clusterHeading(cluster, view)}: ${switchQuestion(waiting)}`))) {
@@ -150,11 +149,10 @@ async function handOver(
 }
 
 /** Refuses a merge before the hand-off is complete, while the user's own kubeconfig still works. */
-async function checkMerge({ environment }: Invocation, { cluster: { store, files }, view }: Opened): Promise<void> {
-  const { homeDirectory, env, clock } = environment;
+async function checkMerge({ environment }: Invocation, { store, files }: OpenedTarget): Promise<void> {
+  const { homeDirectory, env } = environment;
   const { talosconfig = '', kubeconfig = '' } = await files.readNew();
-  const guard = guardAfterLeak({ store, view, clock });
-  await planMerge(homeDirectory, { talosconfig, kubeconfig }, await knownCas(store), env, guard);
+  await planMerge(homeDirectory, { talosconfig, kubeconfig }, await knownCas(store), env);
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {
@@ -176,7 +174,7 @@ async function bringUpToDate({ environment, output }: Invocation, { cluster, vie
 /** Merges the credentials if requested, and prints the state of each file unless the switch has just named them. */
 async function report(
   { options, environment, output }: Invocation,
-  { cluster, view }: Opened,
+  { cluster }: Opened,
   isSwitched: boolean,
   restoredFrom: string | undefined,
 ): Promise<void> {
@@ -193,8 +191,7 @@ async function report(
       );
     }
     const known = await knownCas(cluster.store);
-    const guard = guardAfterLeak({ store: cluster.store, view, clock: environment.clock });
-    merged = await mergeIntoHome(environment.homeDirectory, { talosconfig, kubeconfig }, known, environment.env, guard);
+    merged = await mergeIntoHome(environment.homeDirectory, { talosconfig, kubeconfig }, known, environment.env);
   }
   const standing = await credentialStanding(files, state, environment.clock.now());
   const lines = [

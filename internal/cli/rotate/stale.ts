@@ -87,10 +87,13 @@ async function gitWarnings({ directory, store, files }: OpenCluster, part: Part)
   const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
   const needsPatch = isIgnored && (await trackedByGit(directory, [relative(directory, path)])).length > 0;
   return [
-    ...tracked.map(
-      (each) =>
-        `Git tracks ${relative(directory, each)}, which holds plain keys. Untrack or encrypt it before you commit.`,
-    ),
+    ...tracked.flatMap(({ path: each, gitError, gaps }) => {
+      if (gitError !== undefined) return [];
+      const name = relative(directory, each);
+      return gaps === undefined
+        ? `Git tracks ${name}, which holds plain keys. Untrack or encrypt it before you commit.`
+        : `Git tracks ${name}, whose SOPS rule leaves ${gaps.fields.join(', ')} unencrypted.`;
+    }),
     ...(needsPatch
       ? [`Git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
       : []),

@@ -1,4 +1,5 @@
 import { basename, dirname, relative, sep } from 'node:path';
+import { adviceText } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import type { ClusterView } from '../../operations/cluster-view.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
@@ -6,9 +7,12 @@ import { mergeTargets } from '../../operations/handoff/merge.ts';
 import { hasLeakOnRecord } from '../../operations/leak-on-record.ts';
 import { hiddenRulesWarning } from '../../operations/stale/git-exposure.ts';
 import { trackedCurrentKeys } from '../../operations/status/tracked-keys.ts';
+import { waysOutOfGit } from '../../operations/tracked-advice.ts';
+import { fix } from '../../rotation/remedies/remedy.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import { guardBackups } from '../../store/directory/git-backups.ts';
-import { untrackAdvice } from '../../store/directory/tracked-keys.ts';
+import { trackedInPlain } from '../../store/directory/tracked-keys.ts';
+import { trackedProblem } from '../../store/directory/tracked-text.ts';
 import { copyName } from '../../store/owner-steps.ts';
 import type { UnexportedCopy } from '../../store/store.ts';
 import type { Invocation } from '../command.ts';
@@ -63,9 +67,16 @@ export async function trackedKeyLines(
   ];
   const paths = await trackedCurrentKeys(store, credentials, isOutdated);
   if (paths.length === 0) return { warnings: [], failures: [] };
-  const names = paths.map((path) => (path.startsWith(directory + sep) ? relative(directory, path) : path));
-  const advice = untrackAdvice(paths, 'check whether an earlier commit has these keys');
-  const lines = [`git tracks ${names.join(', ')} with current keys in plain text. ${advice}`];
+  const nameOf = (path: string): string => (path.startsWith(directory + sep) ? relative(directory, path) : path);
+  const partly = (await trackedInPlain(paths)).filter(({ gaps }) => gaps !== undefined);
+  const plain = paths.filter((path) => !partly.some((each) => each.path === path));
+  const problem = [
+    ...(plain.length > 0 ? [`git tracks ${plain.map(nameOf).join(', ')} with current keys in plain text`] : []),
+    ...(partly.length > 0 ? [trackedProblem(partly, nameOf)] : []),
+  ].join(', and ');
+  const tracked = [...plain.map((path) => ({ path })), ...partly];
+  const ways = await waysOutOfGit(store, tracked, 'check whether an earlier commit has these keys');
+  const lines = [`${problem}. ${adviceText({ reason: 'BundleUnavailable', remedies: ways.map((way) => fix(way)) })}`];
   return (await hasLeakOnRecord({ store, view, clock }))
     ? { warnings: [], failures: lines }
     : { warnings: lines, failures: [] };

@@ -2,9 +2,10 @@ import { issueLeaf, talosAdminProfile, verifyChain } from '../../../pkg/pki/inde
 import { authoritiesOf } from '../../engine/identities.ts';
 import type { Ports } from '../../engine/index.ts';
 import type { Progress } from '../../rotation/history/stranded.ts';
+import { keyGuard } from '../../store/directory/tracked-keys.ts';
+import { hasHadLeak } from '../../store/leaked-secrets.ts';
 import { credentialFiles } from '../handoff/credential-files.ts';
 import { adminContextOf, updateTalosconfig } from '../handoff/talosconfig-text.ts';
-import { guardByStore } from '../leak-on-record.ts';
 
 /**
  * Makes the talosconfig in `directory` work with a control plane that is restored at this point of a rotation. It may
@@ -35,6 +36,9 @@ export async function fitTalosconfig(
     return undefined;
   const credentials = await issueLeaf(ca, talosAdminProfile({ now }));
   const talosconfig = updateTalosconfig(file, { ...context, trust: [ca.certificate], credentials }).text;
-  await files.write({ talosconfig }, guardByStore(store));
+  await files.write(
+    { talosconfig },
+    keyGuard(() => hasHadLeak(store)),
+  );
   return file.path;
 }

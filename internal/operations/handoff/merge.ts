@@ -2,7 +2,6 @@ import { realpath } from 'node:fs/promises';
 import { delimiter, isAbsolute, join, resolve } from 'node:path';
 import { defaultTalosconfigPath } from '../../../pkg/talos/index.ts';
 import { guardAll, keyGuard } from '../../store/directory/tracked-keys.ts';
-import type { KeyGuard } from '../../store/files/atomic-file.ts';
 import { OperationError } from '../error.ts';
 import { adminsOf, clustersTrusting, readEntries } from './kubeconfig-entries.ts';
 import { updateExistingEntries, updateKubeconfig, withCurrentContext } from './kubeconfig-text.ts';
@@ -36,7 +35,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
 /**
  * Puts a cluster's credentials into the files that talosctl and kubectl use, and selects them there. Honours
  * `TALOSCONFIG`, `TALOS_HOME` and `KUBECONFIG`, and follows symbolic links. Every file is read and checked before the
- * first is written, and each changed file gets a backup.
+ * first is written, and each changed file gets a backup. No file that git tracks gets a plain key.
  *
  * @param knownCas fingerprints of the CAs that this cluster has or had
  */
@@ -45,13 +44,12 @@ export async function mergeIntoHome(
   source: MergeSource,
   knownCas: readonly string[],
   env: Variables = {},
-  guard: KeyGuard = keyGuard(),
 ): Promise<MergedFile[]> {
-  const merged = await planMerge(home, source, knownCas, env, guard);
+  const merged = await planMerge(home, source, knownCas, env);
   for (const { file, text } of merged) {
     if (text === (await readPrivateFile(file.path))) continue;
     await backUpUserFile(file.path);
-    await updateUserFile(file.path, text, guard);
+    await updateUserFile(file.path, text, keyGuard());
   }
   return merged.map(({ file }) => file);
 }
@@ -62,7 +60,6 @@ export async function planMerge(
   source: MergeSource,
   knownCas: readonly string[],
   env: Variables,
-  guard: KeyGuard,
 ): Promise<Merged[]> {
   if (!isAbsolute(home) && !(env.TALOSCONFIG && listedKubeconfigs(env).length > 0)) {
     throw new OperationError(
@@ -76,10 +73,7 @@ export async function planMerge(
     await mergeTalos(talosconfig, source.talosconfig, knownCas),
     ...(await mergeKube(kubeconfigs, source.kubeconfig, knownCas)),
   ];
-  await guardAll(
-    guard,
-    merged.map(({ file, text }) => [file.path, Buffer.from(text)]),
-  );
+  await guardAll(merged.map(({ file, text }) => [file.path, Buffer.from(text)]));
   return merged;
 }
 

@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { gitPattern, makeFolder, readLimited, readProblem } from '../../../pkg/files/index.ts';
 import { decodeText, encodeText, encodingOf, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { type GitRules, ID_PATTERN } from '../../store/directory/git-guard.ts';
+import { guardUnknown } from '../../store/directory/tracked-keys.ts';
 import { type KeyGuard, replaceUserFile } from '../../store/files/atomic-file.ts';
 import { createNodeFileSystem } from '../../store/files/file-system.ts';
 import { fromFileSystem, keepOutOfGit } from '../../store/index.ts';
@@ -51,6 +52,7 @@ export async function writePrivateFile(path: string, content: Content): Promise<
 
 /** As {@link writePrivateFile}, for plain keys: git must ignore the file before it is written. */
 export async function writeKeyFile(path: string, content: Content): Promise<void> {
+  await guardUnknown(path);
   await writeIgnored(path, content, { ignore: [gitPattern(basename(path))], plain: [basename(path)] });
 }
 

@@ -4,7 +4,8 @@ import { secretsInConfig } from '../../engine/leaks/held.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
-import { addsTrackedKey, trackedInPlain, untrackAdvice } from '../../store/directory/tracked-keys.ts';
+import { gainsTrackedKey, trackedInPlain } from '../../store/directory/tracked-keys.ts';
+import { mendGitAdvice, trackedProblem, untrackAdvice } from '../../store/directory/tracked-text.ts';
 import { type ClusterStore, credentialPath } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
@@ -94,13 +95,15 @@ async function allowedModel(directory: ClusterStore, source: Source, restored: C
   const model = await modelFor(directory, source);
   const path = directory.kept?.bundlePath;
   if (path === undefined || 'obstacle' in model || model.document.encrypted) return model;
-  if (!(await addsTrackedKey(path, source.document.expose())) || !(await hasLeakOnRecord(restored))) return model;
+  const bundle = await gainsTrackedKey(path, source.document.expose());
+  if (bundle === undefined || !(await hasLeakOnRecord(restored))) return model;
   const credentials = (['talosconfig', 'kubeconfig'] as const).map((name) =>
     credentialPath(directory.directory ?? '', name),
   );
-  const files = [path, ...(await trackedInPlain(credentials))];
-  const advice = untrackAdvice(files, `restore the keys from ${source.document.path} with ichor cluster credentials`);
-  return { obstacle: `Git tracks ${files.join(', ')} in plain text, and this cluster has had a leak. ${advice}` };
+  const files = [bundle, ...(await trackedInPlain(credentials))];
+  const then = `restore the keys from ${source.document.path} with ichor cluster credentials`;
+  const advice = mendGitAdvice(files, then) ?? untrackAdvice(files, then, path);
+  return { obstacle: `This cluster has had a leak, and ${trackedProblem(files)}. ${advice}` };
 }
 
 /** Whether the bundle opens, matches any rotation in progress, and is current according to the history. */

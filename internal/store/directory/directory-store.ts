@@ -35,7 +35,7 @@ import { credentialPath, EXPORT_MARKER } from '../files/layout.ts';
 import { replacedTalosCa, settlePreviousFiles } from '../files/settle-previous.ts';
 import { readTextFile } from '../files/text-file.ts';
 import { knownCas } from '../known-cas.ts';
-import { readLeaks } from '../leaked-secrets.ts';
+import { hasHadLeak } from '../leaked-secrets.ts';
 import { readStraysFor } from '../lost-rotation.ts';
 import { whyOutdated } from '../outdated-bundle.ts';
 import type { ClusterStore, KeptKeys } from '../store.ts';
@@ -415,9 +415,12 @@ class DirectoryStore implements EmbeddedStore {
     return findTalosconfig(this.#talosconfig);
   }
 
-  /** A rotation that is under way must be able to save its secrets, because the nodes may use them. */
+  /**
+   * A rotation that is under way must be able to save its secrets, because the nodes may use them. The other writers of
+   * the bundle have already asked the cluster for its leaks.
+   */
   async #forbidsTrackedKeys(): Promise<boolean> {
-    return !(await this.listOperations()).some(isUnderWay) && (await readLeaks(this)).length > 0;
+    return !(await this.listOperations()).some(isUnderWay) && (await hasHadLeak(this));
   }
 
   /** Runs a write that requires the cluster lock. */

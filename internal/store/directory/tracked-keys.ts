@@ -1,12 +1,15 @@
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { readLimited, shellQuote, storedByGit, trackedByGit } from '../../../pkg/files/index.ts';
+import { sopsGaps } from '../../../pkg/bundle/sops/metadata.ts';
+import { readLimited, storedByGit, trackingOf } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { StoreError } from '../error.ts';
 import type { KeyGuard } from '../files/atomic-file.ts';
 import { isEncrypted } from '../files/document-files.ts';
+import { mendGitAdvice, type TrackedFile, trackedProblem, untrackAdvice } from './tracked-text.ts';
 
 /**
  * A secret of a bundle, an encryption patch, a talosconfig or a kubeconfig, also after a tag, an anchor or the header
@@ -25,30 +28,32 @@ export function showsKey(bytes: Uint8Array, keys: readonly string[]): boolean {
   return keys.some((key) => text.includes(key));
 }
 
-/** Those of the files that exist, and that a commit would store unencrypted. */
-export async function trackedInPlain(paths: readonly string[]): Promise<string[]> {
-  const found = await Promise.all(paths.map(isTrackedInPlain));
-  return paths.filter((_, index) => found[index]);
+/** Those of the files that exist, and that a commit would store unencrypted, or may if git cannot tell. */
+export async function trackedInPlain(paths: readonly string[]): Promise<TrackedFile[]> {
+  return (await Promise.all(paths.map(ifTrackedInPlain))).flatMap((file) => file ?? []);
 }
 
-async function isTrackedInPlain(given: string): Promise<boolean> {
+async function ifTrackedInPlain(given: string): Promise<TrackedFile | undefined> {
   const path = await realpath(given).catch(() => undefined);
-  if (path === undefined || !(await isTracked(path))) return false;
+  const tracked = path === undefined ? undefined : await ifTracked(path);
+  if (path === undefined || tracked === undefined) return undefined;
   const bytes = await readLimited(path, STATE_LIMITS.bytes);
   const hasKey = keysIn(bytes).length > 0;
   // The rules of a SOPS file may leave some keys out.
-  if (!hasKey && isEncrypted(bytes, path)) return false;
+  if (!hasKey && isEncrypted(bytes, path)) return undefined;
   // A file without a key does not show what a filter does with one.
   const sample = hasKey ? bytes : Buffer.from(`key: ${randomBytes(32).toString('base64')}\n`);
-  return wouldShow(path, sample, keysIn(sample));
+  if (!(await wouldShow(path, sample, keysIn(sample)))) return undefined;
+  return { ...tracked, path: given, gaps: sopsGaps(decodeLossy(bytes), keysIn(bytes), path) };
 }
 
-/** Whether this write would give a tracked file a key that it lacks, and git would store that key unencrypted. */
-export async function addsTrackedKey(path: string, bytes: Uint8Array): Promise<boolean> {
-  if (!(await isTracked(path))) return false;
+/** The file, if this write would give it a key that it lacks, and git would store that key unencrypted. */
+export async function gainsTrackedKey(path: string, bytes: Uint8Array): Promise<TrackedFile | undefined> {
+  const tracked = await ifTracked(path);
+  if (tracked === undefined) return undefined;
   const held = keysIn(await readLimited(path, STATE_LIMITS.bytes).catch(() => new Uint8Array()));
   const added = keysIn(bytes).filter((key) => !held.includes(key));
-  return added.length > 0 && wouldShow(path, bytes, added);
+  return added.length > 0 && (await wouldShow(path, bytes, added)) ? tracked : undefined;
 }
 
 /**
@@ -57,47 +62,38 @@ export async function addsTrackedKey(path: string, bytes: Uint8Array): Promise<b
  */
 export function keyGuard(isForbidden: () => Promise<boolean> = async () => true): KeyGuard {
   return async (path, bytes) => {
-    if ((await addsTrackedKey(path, bytes)) && (await isForbidden())) throw refusal(path);
+    const file = await gainsTrackedKey(path, bytes);
+    if (file !== undefined && (await isForbidden())) throw refusal([file]);
   };
 }
 
 /** Checks several writes before the first is made, so that one refusal has the command for all. Errors: `tracked`. */
-export async function guardAll(guard: KeyGuard, writes: readonly Parameters<KeyGuard>[]): Promise<void> {
-  const refused: string[] = [];
-  for (const [path, bytes] of writes) {
-    await guard(path, bytes).catch((error: unknown) => {
-      if (!isTrackedRefusal(error)) throw error;
-      refused.push(path);
-    });
-  }
-  if (refused.length > 0) throw refusal(...refused);
+export async function guardAll(writes: readonly Parameters<KeyGuard>[]): Promise<void> {
+  const files = (await Promise.all(writes.map((write) => gainsTrackedKey(...write)))).flatMap((file) => file ?? []);
+  if (files.length > 0) throw refusal(files);
+}
+
+/** Refuses to overwrite a file with keys while git cannot say whether it tracks that file. Errors: `tracked`. */
+export async function guardUnknown(path: string): Promise<void> {
+  const file = await ifTracked(path);
+  if (file?.gitError !== undefined) throw refusal([file]);
 }
 
 export function isTrackedRefusal(error: unknown): error is StoreError {
   return error instanceof StoreError && error.kind === 'tracked';
 }
 
-function refusal(...paths: string[]): StoreError {
-  const problem = 'tracked by git in plain text. This cluster has had a leak, so Ichor writes no key there';
-  return new StoreError('tracked', paths.join(', '), `${problem}.\n${untrackAdvice(paths, 'try again')}`);
+function refusal(files: readonly TrackedFile[]): StoreError {
+  const advice = mendGitAdvice(files, 'try again') ?? untrackAdvice(files, 'try again');
+  const problem = `Ichor writes no key there, because ${trackedProblem(files, (path) => basename(path))}.\n${advice}`;
+  return new StoreError('tracked', files.map(({ path }) => path).join(', '), problem);
 }
 
-/**
- * How to untrack files. Until the removal is committed, git stash still saves such a file, and restores it as a tracked
- * one. Until it is pushed, a rebase deletes the file.
- */
-export function untrackAdvice(paths: readonly string[], then: string): string {
-  const commands = [...Map.groupBy(paths, (path) => dirname(path))].map(
-    ([folder, each]) =>
-      `git -C ${shellQuote(folder)} rm --cached -- ${each.map((path) => shellQuote(basename(path))).join(' ')}`,
-  );
-  const them = paths.length === 1 ? 'it' : 'them';
-  return `Untrack ${them}, commit and push the removal, and then ${then}. Run: ${commands.join(' && ')}`;
-}
-
-async function isTracked(path: string): Promise<boolean> {
-  // The folder may not exist yet.
-  return (await trackedByGit(dirname(path), [basename(path)]).catch(() => [])).length > 0;
+/** While git cannot tell, a file that exists counts as tracked. */
+async function ifTracked(path: string): Promise<TrackedFile | undefined> {
+  const tracking = await trackingOf(path);
+  if (typeof tracking === 'boolean') return tracking ? { path } : undefined;
+  return existsSync(path) ? { path, ...tracking } : undefined;
 }
 
 async function wouldShow(path: string, bytes: Uint8Array, keys: readonly string[]): Promise<boolean> {

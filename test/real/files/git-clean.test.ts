@@ -29,7 +29,10 @@ async function anOwner(before: string) {
 describeReal('the copy of a new talosconfig', { programs: ['git', 'sops'] }, () => {
   it.each([
     ['a plain bundle', IN_GIT],
-    ['a reset SOPS bundle and its old talosconfig', `git init -q; ${SEALED}; ${COMMIT}`],
+    [
+      'a reset SOPS bundle and its old talosconfig',
+      `git init -q; ${SEALED}; ${COMMIT}; git rm -q --cached talosconfig`,
+    ],
   ])('imports the cluster after git clean -x, with %s', async (_, before) => {
     const { run, ok, sh, rotate, kept } = await anOwner(before);
     await rotate('talos');

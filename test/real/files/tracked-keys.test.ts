@@ -105,16 +105,86 @@ describeReal('a leak response in a git repository', { programs: ['git', 'sops', 
 
     exited(await run(`${line} --follow`));
   });
+});
 
-  it('differs from an ordinary rotation, which warns', async () => {
-    const { ok } = await aRepository('secrets.yaml next.yaml');
+describeReal('an ordinary rotation in a git repository', { programs: ['git', 'sops', 'age'] }, () => {
+  const ROTATION = 'cluster rotate --only talos,bootstrap-token --settle 1s --yes --follow';
+  const rule = (more = '') => `echo "creation_rules: [{age: ${owner.recipient}${more}}]" >.sops.yaml`;
+  const sopsCureIn = (text: string) => `(cd /; ${/Run: (sops .*)/.exec(text)?.[1]})`;
+
+  it.each([
+    ['its rule', rule()],
+    ['a key of your own', 'echo "creation_rules: [{path_regex: other}]" >.sops.yaml'],
+  ])('is refused for a plain bundle, until the first cure has encrypted it for %s', async (_, before) => {
+    const { run, sh, configs } = await aRepository('secrets.yaml talosconfig', before);
+    const old = configs();
+
+    const refused = await run(ROTATION);
+
+    exited(refused, 'refused');
+    expect(configs()).toEqual(old);
+    expect(refused.stderr).toMatch(/1\. Encrypt the bundle.*2\. Untrack them.*another lasting copy/s);
+    await sh(sopsCureIn(refused.stderr).replace('AGE_PUBLIC_KEY', owner.recipient));
+    exited(await run(ROTATION));
+    expect(await sh('git add -A; git grep --cached -lE "key: LS0t" -- ":!next.yaml" || true')).toBe('');
+  });
+
+  it('names the fields that the SOPS rule leaves plain, and is refused only if it would fill one', async () => {
+    const partly = `${rule(", encrypted_regex: '^(secret|token|key)\\$'")}; sops encrypt -i secrets.yaml`;
+    const { run, ok, sh, read } = await aRepository('secrets.yaml', partly);
+    const gaps = /SOPS rule \(encrypted_regex: .*\) leaves secrets.bootstraptoken, secrets.secretboxencryptionsecret/;
+    await ok('cluster rotate --only talos,talos-token --dry-run');
+    expect(await ok('cluster status')).toMatch(gaps);
+
+    const refused = await run(ROTATION);
+
+    exited(refused, 'refused');
+    expect(refused.stderr).toMatch(gaps);
+    expect(refused.stderr).not.toContain('plain text');
+    await sh(`${rule()}; ${sopsCureIn(refused.stderr)}`);
+    exited(await run(ROTATION));
+    expect(read('secrets.yaml')).toMatch(/bootstraptoken: ENC/);
+  });
+
+  it("quotes git's error, and is refused only for the files that would get a plain key", async () => {
+    const { run, ok, sh } = await aRepository('next.yaml', `${SEAL} secrets.yaml`);
+    await sh('echo damaged >.git/index');
+
+    const refused = await run(ROTATION);
+
+    exited(refused, 'refused');
+    expect(refused.stderr).toMatch(/git may track \S+talosconfig, .*fatal: .*index/);
+    expect(refused.stderr).not.toContain('--cached');
+    const planned = await run(`${RESPONSE} --to next.yaml --dry-run`);
+    expect(planned.stdout + planned.stderr).not.toMatch(/git (may )?track/);
+    await ok('cluster rotate --only talos-token,bootstrap-token,cluster-identity --compromised --yes --settle 1s');
+    await ok('cluster status --check');
+  });
+
+  it('only warns of a tracked source', async () => {
+    const { ok } = await aRepository('next.yaml');
 
     const { plan } = JSON.parse(await ok('cluster rotate --to next.yaml --dry-run -o json'));
 
     expect(plan.warnings.filter((each) => each.startsWith('Git tracks'))).toEqual([
-      expect.stringContaining('secrets.yaml'),
       expect.stringContaining('next.yaml'),
     ]);
+  });
+
+  it.each([
+    ['resumes', 'cluster rotate --yes --follow --settle 1s', 'git add -f secrets.yaml talosconfig'],
+    ['resumes while git fails', 'cluster rotate --yes --follow --settle 1s', 'echo damaged >.git/index'],
+    ['aborts', 'operation abort --yes', 'git add -f secrets.yaml talosconfig'],
+    ['aborts while git fails', 'operation abort --yes', 'echo damaged >.git/index'],
+  ])('%s once it is under way', async (_, line, change) => {
+    const { run, ok, sh } = await aRepository('next.yaml');
+    await ok('cluster credentials');
+    exited(await run(ROTATION.replace(' --follow', '')), 'handoff');
+    await sh(change);
+
+    await ok(line);
+
+    expect(failedChecksOf(await run(CHECK))).toEqual(PASSED);
   });
 });
 
@@ -205,11 +275,12 @@ describeReal('a cluster that has had a leak', { programs: ['git', 'sops', 'age']
     expect(failedChecksOf(await run(CHECK))).toEqual(PASSED);
   });
 
-  it('differs from one without a leak, where all of that only warns', async () => {
-    const { ok, rotate, remember, recover } = await aRepository('secrets.yaml talosconfig');
+  it('differs from one without a leak, where a restore works and the check only warns', async () => {
+    const { ok, rotate, remember, recover, track } = await aRepository('next.yaml');
     const revert = remember();
     await rotate('talos');
     revert();
+    await track('secrets.yaml talosconfig');
 
     await recover();
 

@@ -8,7 +8,7 @@ const PRELUDE = `ichor() { "$NODE" "$ICHOR" "$@" --dir lab; }
   git() { command git -c user.name=t -c user.email=t@example.com "$@"; }`;
 
 describeReal('a merge into files that git tracks', { programs: ['git'] }, () => {
-  it('is refused after a leak, before the hand-off completes, until its cure has run', async () => {
+  it('is refused before the hand-off completes, until its cure has run', async () => {
     await using lab = await aLab();
     const home = dirname(lab.directory);
     const env = { HOME: home, KUBECONFIG: undefined, TALOSCONFIG: undefined, NODE: process.execPath, ICHOR: CURRENT };
@@ -20,7 +20,8 @@ describeReal('a merge into files that git tracks', { programs: ['git'] }, () => 
     const merge = 'ichor cluster credentials --acknowledge --merge --yes';
     const commit = 'git add -f .kube/config .talos/config; git commit -qm dotfiles';
     await sh(`git init -q; mkdir .kube .talos; echo 'clusters: []' >.kube/config; echo 'contexts: {}' >.talos/config`);
-    await sh(`${commit}; ichor cluster credentials --merge; ${commit}`);
+    await sh(commit);
+    await sh('ichor cluster credentials --merge', 4);
     await sh('ichor cluster rotate --only talos --compromised --yes --settle 1s', 5);
 
     const refusal = await sh(merge, 4);

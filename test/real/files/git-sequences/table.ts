@@ -2,7 +2,15 @@ const COMMIT = 'git add -A; git commit -q --allow-empty -m change';
 const START = 'git commit -q --allow-empty -m start';
 const IMPORT = 'ichor cluster import --talosconfig "$LAB/talosconfig" --dir';
 const EXPORT = 'ichor cluster bundle-export --dir "$DIR"';
-const RESPOND = 'ichor cluster rotate --dir "$DIR" --only talos-token --compromised --yes --settle 1s';
+const ROTATE = 'ichor cluster rotate --dir "$DIR" --only talos-token --yes --settle 1s';
+const RESPOND = `${ROTATE} --compromised`;
+const refused = (line: string) => `${line} 2>"$SAVED/refusal" || test $? = 4`;
+/** Git refuses to work in another user's checkout, as a container's is. */
+const withFailingGit = (line: string) => `(export GIT_TEST_ASSUME_DIFFERENT_OWNER=1; ${line})`;
+const withoutGit = (line: string) =>
+  `mkdir -p "$SAVED/bin"; ln -sf "$(command -v sops)" "$SAVED/bin"; (export PATH="$SAVED/bin"; ${line})`;
+const MERGE = 'KUBECONFIG=.kube/config TALOSCONFIG=.talos/config ichor cluster credentials --dir "$DIR" --merge';
+const OVERWRITE = `${EXPORT} --to saved.yaml --force`;
 const onBranch = (line: string) => `git checkout -qB topic; ${line}; ${COMMIT}; git checkout -q main`;
 const RENAME = 'mv "$DIR" "$DIR-2"';
 
@@ -23,8 +31,14 @@ export const STEPS = {
   'export encrypted': `${EXPORT} --recipient "$TO"`,
   merge: `mkdir .kube .talos; cp "$LAB/kubeconfig" .kube/config
     echo 'contexts: {}' >.talos/config
-    KUBECONFIG=.kube/config TALOSCONFIG=.talos/config ichor cluster credentials --dir "$DIR" --merge
+    ${MERGE}
     ls .kube/config.backup-* .talos/config.backup-*`,
+  'commit empty configs': `mkdir .kube .talos; echo 'clusters: []' >.kube/config; echo 'contexts: {}' >.talos/config
+    ${COMMIT}`,
+  'try a merge': refused(MERGE),
+  'try a merge while git fails': withFailingGit(refused(MERGE)),
+  'commit an empty file': `touch saved.yaml; ${COMMIT}`,
+  'try to export to it while git fails': withFailingGit(refused(OVERWRITE)),
   encrypt: 'sops encrypt -i --age "$TO" "$DIR/secrets.yaml"',
   'encrypt only the CA keys': `sops encrypt -i --age "$TO" --encrypted-regex '^key$' "$DIR/secrets.yaml"`,
   'save with spaces and CRLF': `sed -i 's/$/ \\r/' "$DIR/.gitignore"`,
@@ -32,11 +46,20 @@ export const STEPS = {
   'leak the bundle': `git add -f "$DIR/secrets.yaml"; git commit -qm leak
     git tag leaked "$(git hash-object "$DIR/secrets.yaml")"`,
   'try a leak response': `${RESPOND} || test $? = 4`,
+  'try a rotation': refused(ROTATE),
+  'try a rotation while git fails': withFailingGit(refused(ROTATE)),
+  'try a rotation without git': withoutGit(refused(ROTATE)),
+  'try a rotation without the repository': `mv .git "$SAVED/away"; echo 'gitdir: /nonexistent' >.git
+    ${refused(ROTATE)}; rm .git; mv "$SAVED/away" .git`,
+  'try a leak response while git fails': withFailingGit(refused(RESPOND)),
+  'try a leak response without git': withoutGit(refused(RESPOND)),
+  rotate: ROTATE,
+  'rotate without git': withoutGit(ROTATE),
   'untrack the bundle': 'git rm -q --cached "$DIR/secrets.yaml"; git commit -qm untrack',
   'respond to the leak': RESPOND,
   'keep a branch that tracks it': 'git branch -f old',
   'check out that branch': 'git checkout -q old',
-  'try a restore': 'ichor cluster credentials --dir "$DIR" 2>"$SAVED/refusal" || test $? = 4',
+  'try a restore': refused('ichor cluster credentials --dir "$DIR"'),
   'follow the refusal': `eval "$(sed -n 's/.*Run: git/git/p' "$SAVED/refusal")"; git commit -qm untrack`,
   'filter without encrypting': `echo 'secrets.yaml filter=crypt' >.gitattributes; git config filter.crypt.clean cat`,
   'break the filter': 'git config filter.crypt.clean false',
@@ -115,7 +138,19 @@ export const STARTS: (readonly [start: Step[], commands: Step[]])[] = [
   [['own rules', 'import', 'init', 'commit', 'encrypt', 'open'], ['commit']],
   [['rotated', 'init', 'export encrypted'], ['commit']],
   [['rotated', 'init beside', 'export', 'export encrypted'], ['commit']],
-  // These come last, because a leak response outdates the saved directories.
+  [['init', 'import', 'commit empty configs', 'try a merge'], ['commit']],
+  [['init', 'import', 'commit empty configs', 'try a merge while git fails'], ['commit']],
+  [['init', 'import', 'commit an empty file', 'try to export to it while git fails'], ['commit']],
+  // These come last, because a rotation outdates the saved directories.
+  [[...LEAKED, 'try a rotation'], ['commit']],
+  [[...LEAKED, 'try a rotation', 'follow the refusal', 'rotate'], IN_PLACE],
+  [[...LEAKED, 'try a rotation while git fails'], ['commit']],
+  [[...LEAKED, 'try a rotation without git'], ['commit']],
+  [[...LEAKED, 'try a rotation without the repository'], ['commit']],
+  [['init', 'import', 'encrypt only the CA keys', 'leak the bundle', 'try a rotation'], ['commit']],
+  [['init', 'import', 'encrypt', 'rotate without git'], ['commit']],
+  [[...LEAKED, 'try a leak response while git fails'], ['commit']],
+  [[...LEAKED, 'try a leak response without git'], ['commit']],
   [['init', 'import', 'leak the bundle', 'try a leak response'], ['commit']],
   [['init', 'import', 'leak the bundle', 'untrack the bundle', 'respond to the leak'], IN_PLACE],
   [['init', 'import', 'encrypt only the CA keys', 'leak the bundle', 'try a leak response'], ['commit']],
