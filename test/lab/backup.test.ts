@@ -203,6 +203,8 @@ describeReal('ichor etcd backup', { loopback: true }, () => {
       expect(await json(folder, `etcd backup decrypt ${name}`)).toMatchObject({ keys, retiredKeys: keys });
       const patch = await readFile(join(folder.path, `${name}.patch.yaml`), 'utf8');
       expect(patch).toBe(await readFile(join(folder.path, 'again.db.patch.yaml'), 'utf8'));
+      const { stdout, stderr } = await ichor(folder, `etcd backup decrypt ${name} --to second-${name}`);
+      expect((stdout + stderr).includes('--recover-skip-hash-check')).toBe(name === 'copy.db');
     }
   });
 

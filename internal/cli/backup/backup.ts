@@ -14,7 +14,7 @@ import {
   unknownBackup,
 } from '../../operations/backup/catalog.ts';
 import { type DecryptedBackup, decryptBackup } from '../../operations/backup/decrypt.ts';
-import { isPlainSnapshot } from '../../operations/backup/plain-snapshot.ts';
+import { isPlainSnapshot, lacksChecksum } from '../../operations/backup/plain-snapshot.ts';
 import { isUnknownKey } from '../../operations/backup/snapshot-keys.ts';
 import { MAX_BACKUPS, takeBackup } from '../../operations/backup/take.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
@@ -161,6 +161,11 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
     generateLine(result),
   ];
   await output.result(result, lines.join('\n'));
+  if (await lacksChecksum(snapshot)) {
+    output.say(
+      "note: this file has no checksum, as a copy of a member's database does. Add --recover-skip-hash-check to talosctl bootstrap.",
+    );
+  }
   const isRotating = await hasUnfinishedRotation(store);
   if (isRotating) {
     output.say(

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { OperationError } from '../error.ts';
 
@@ -26,14 +27,17 @@ export async function isPlainSnapshot(path: string): Promise<boolean> {
   throw new OperationError('usage', `${path} is not an etcd snapshot or an Ichor backup, or it is damaged`);
 }
 
-/** Streams a snapshot. A copy of a member's database file lacks the checksum of a snapshot, so it gets one. */
+/** Whether a file is a copy of a member's database, which lacks the checksum of a snapshot. */
+export async function lacksChecksum(path: string): Promise<boolean> {
+  return (await stat(path)).size % SECTOR_BYTES === 0;
+}
+
+/** Streams a snapshot. A copy of a member's database gets the checksum that it lacks. */
 export async function* readPlainSnapshot(path: string): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256');
-  let bytes = 0;
   for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) {
     hash.update(chunk);
-    bytes += chunk.length;
     yield chunk;
   }
-  if (bytes % SECTOR_BYTES === 0) yield hash.digest();
+  if (await lacksChecksum(path)) yield hash.digest();
 }
