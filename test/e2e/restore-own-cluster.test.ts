@@ -19,10 +19,6 @@ import { installChart, NAMESPACE, runIchor, selfHostingCluster } from './self-ho
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['helm', 'nft', 'age'], root: true, linux: true };
 
-/** A known limit: `config apply` refuses while the Node and its Lease are still those of the snapshot. */
-const NOT_REPORTED =
-  /exited with code 4,.*(last renewed its Lease|last reported Ready before its reboot).*Nothing was changed/s;
-
 describeReal('a policy that rotates the encryption key of its own 1+0 cluster', NEEDS, () => {
   it('leaves a snapshot that the age identity and an earlier export restore', { timeout: 2_400_000 }, async () => {
     await using cluster = await selfHostingCluster({ controlPlanes: 1, workers: 0, name: 'weekly' });
@@ -86,13 +82,8 @@ describeReal('a policy that rotates the encryption key of its own 1+0 cluster', 
 
     expect(secrets).toHaveLength(20);
     expect(await ownersSecrets(cluster)).toEqual(secrets);
+    await ichor(`config apply ${inCluster} --yes`);
     await cluster.healthy();
-    const apply = () => ichor(`config apply ${inCluster} --yes`).catch((error: Error) => error);
-    const applied = await waitFor('the kubelet to report', 120_000, async () => {
-      const result = await apply();
-      return !(result instanceof Error && NOT_REPORTED.test(result.message)) && result;
-    });
-    if (applied instanceof Error) throw applied;
     await ichor(`cluster status ${inCluster} --check`);
   });
 });

@@ -3,8 +3,9 @@ import type { EvacuationHook } from '../../engine/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { checkHook, createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { approvalAdvice, unapprovedText } from '../../operations/recovery/approval.ts';
+import { planOnceReported } from '../../operations/recovery/await-kubelets.ts';
 import type { ApplyRequest } from '../../operations/recovery/draft-repair.ts';
-import { type ApplyPlan, planConfigApply } from '../../operations/recovery/plan-repair.ts';
+import type { ApplyPlan } from '../../operations/recovery/plan-repair.ts';
 import { repairBlocks } from '../../operations/recovery/repair-blocks.ts';
 import { applyConfigs } from '../../operations/recovery/run-repair.ts';
 import { someNames } from '../../rotation/names.ts';
@@ -43,7 +44,10 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   };
   if (cluster.kind === 'directory') await checkRecipients(options, cluster.store);
   else refuseOptions(options, ['recipient'], 'works only with a cluster directory, not with the controller');
-  const plan = await planConfigApply({ ...ports, commandText: remedyCommands(invocation, cluster) }, request);
+  const plan = await planOnceReported({ ...ports, commandText: remedyCommands(invocation, cluster) }, request, {
+    signal: environment.interrupted,
+    say: (line) => output.say(line),
+  });
   if (plan.next !== undefined && plan.blocked === undefined) await checkSealing(cluster.store);
   const { identity, blocked } = plan;
   if (identity !== undefined)

@@ -23,6 +23,8 @@ export interface ApplyPlan extends RepairDraft {
   readonly looksRestored: boolean;
   /** Why the repair cannot start. */
   readonly blocked: OperationError | undefined;
+  /** The reason code of that refusal. */
+  readonly refusedFor: Refusal['reason'] | undefined;
 }
 
 /**
@@ -51,6 +53,7 @@ export async function planConfigApply(
   return {
     ...draft,
     blocked,
+    refusedFor: refusal?.reason,
     looksRestored: isMoving || staleKubelets(draft).length > 0 || (showsRestore(draft) && isOnlyKeys),
   };
 }
