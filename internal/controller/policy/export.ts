@@ -14,6 +14,7 @@ import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export
 import type { ObservedCluster } from '../../policy/index.ts';
 import { type Inventory, lossOf } from '../../rotation/history/custody.ts';
 import { KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
+import type { ExportRevision } from '../../store/kubernetes/export-revisions.ts';
 import {
   EXPORT_KEY,
   exportRevisions,
@@ -55,20 +56,22 @@ export async function exportIfStale(
   const isOwn = await isOwnCluster(context, cluster);
   const store = openKubernetesStore(context.management, cluster.metadata);
   const running = operations.filter(({ status }) => status.phase !== 'Completed');
-  if (isOwn && running.some(hasNewKeys)) return exportUnfinished(context, store, recipients);
-  if (running.length > 0) return;
   const checked = [
     policy.metadata.name,
     ...recipients,
     ...operations.map(({ metadata }) => metadata.uid).sort(),
   ].join();
-  if (context.exported.get(cluster) === checked) return;
+  if (running.length === 0 && context.exported.get(cluster) === checked) return;
 
   const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
   const path = exportSecretName(name);
   const present = await secrets.get(path);
   const maker = present?.metadata.labels?.[POLICY_LABEL];
-  if (present !== undefined && maker !== policy.metadata.name) checkAbandoned(context, cluster, path, maker);
+  // Before there is a Secret, a revision from a running rotation shows who exports the cluster.
+  const [newest] = isOwn ? await exportRevisions(client, store).list() : [];
+  checkExporter(context, policy, cluster, present, newest);
+  if (isOwn && running.some(hasNewKeys)) return exportUnfinished(context, policy, store, recipients);
+  if (running.length > 0) return;
   const keys = await store.readKeys();
   const fingerprint = fingerprintOfKeys((await store.readBundle()).bundle, keys.files);
   const annotations = annotationsOf(keys, recipients);
@@ -91,12 +94,12 @@ export async function exportIfStale(
     await (present === undefined ? secrets.create(path, fields) : secrets.patch(present, fields));
     context.events.record(policy, { type: 'Normal', reason: 'BundleExported', note: `updated Secret ${path}` });
   }
+  if (isOwn) await exportForSnapshots(context, policy, store, keys, recipients);
   if (cluster.metadata.annotations?.[BUNDLE_EXPORTED_ANNOTATION] !== fingerprint) {
     await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, {
       metadata: { annotations: { [BUNDLE_EXPORTED_ANNOTATION]: fingerprint } },
     });
   }
-  if (isOwn) await exportForSnapshots(context, store, keys, recipients);
   context.exported.set(cluster, checked);
 }
 
@@ -107,11 +110,12 @@ function hasNewKeys({ status }: TalosOperation): boolean {
 
 async function exportUnfinished(
   context: PolicyContext,
+  policy: RotationPolicy,
   store: KubernetesStore,
   recipients: readonly string[],
 ): Promise<void> {
   const keys = await store.readKeys();
-  if (KEY_RECORD_DOCUMENT in keys.files) await exportForSnapshots(context, store, keys, recipients);
+  if (KEY_RECORD_DOCUMENT in keys.files) await exportForSnapshots(context, policy, store, keys, recipients);
 }
 
 function annotationsOf({ files }: StoredKeys, recipients: readonly string[]): Record<string, string> {
@@ -125,6 +129,7 @@ function annotationsOf({ files }: StoredKeys, recipients: readonly string[]): Re
 /** Adds a revision with these keys, unless the newest has them. Deletes each older one that holds nothing else. */
 async function exportForSnapshots(
   { client }: PolicyContext,
+  policy: RotationPolicy,
   store: KubernetesStore,
   keys: StoredKeys,
   recipients: readonly string[],
@@ -134,7 +139,7 @@ async function exportForSnapshots(
   let listed = await revisions.list();
   if (listed[0]?.metadata.annotations?.[CONTENT_ANNOTATION] !== annotations[CONTENT_ANNOTATION]) {
     const { bytes } = await backUpRegistered({ store }, { path: exportSecretName(store.name), recipients }, keys);
-    await revisions.add(listed, bytes, annotations);
+    await revisions.add(listed, bytes, { annotations, labels: { [POLICY_LABEL]: policy.metadata.name } });
     listed = await revisions.list();
   }
   const [newest, ...older] = listed;
@@ -143,18 +148,33 @@ async function exportForSnapshots(
     if (inventory && (await losesNothing(store, each.sealed, inventory))) await revisions.remove(each);
 }
 
-/** Throws unless the Secret was made by a policy that no longer exports this cluster, as after a rename. */
-function checkAbandoned(
+/** Another policy exports the cluster. That export is not affected. */
+export class SecondExportError extends Error {}
+
+/**
+ * Throws unless the policy may export the cluster. The export belongs to the maker of the Secret, or else of the newest
+ * revision, for as long as that policy asks for one. So another policy can take over after a rename.
+ */
+function checkExporter(
   { policies }: PolicyContext,
+  policy: RotationPolicy,
   cluster: TalosCluster,
-  path: string,
-  maker: string | undefined,
+  secret: SecretObject | undefined,
+  revision: ExportRevision | undefined,
 ): void {
-  if (maker === undefined)
+  const { namespace, name } = cluster.metadata;
+  const path = exportSecretName(name);
+  const makers = [secret, revision].map((each) => each?.metadata.labels?.[POLICY_LABEL]);
+  if (secret !== undefined && makers[0] === undefined)
     throw new Error(`Secret ${path} was not created by a policy, so the export does not replace it`);
-  const other = policies.get({ namespace: cluster.metadata.namespace, name: maker });
-  if (other?.spec.export !== undefined && selectsCluster(other, cluster))
-    throw new Error(`Secret ${path} is the export of the policy ${maker}. Set spec.export in only one policy`);
+  const exporter = makers.find((maker) => {
+    const made = maker === undefined ? undefined : policies.get({ namespace, name: maker });
+    return made?.spec.export !== undefined && selectsCluster(made, cluster);
+  });
+  if (exporter !== undefined && exporter !== policy.metadata.name)
+    throw new SecondExportError(
+      `Secret ${path} is the export of the policy ${exporter}. Set spec.export in only one policy`,
+    );
 }
 
 async function checkCurrent(store: KubernetesStore, path: string, isSuccessor: boolean): Promise<void> {

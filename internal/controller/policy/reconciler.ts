@@ -17,7 +17,7 @@ import { keyOf } from '../queue.ts';
 import { act, removeKeyDocuments } from './act.ts';
 import type { PolicyContext } from './context.ts';
 import { adoptLeaks, publishReport } from './exchange.ts';
-import { exportIfStale } from './export.ts';
+import { exportIfStale, SecondExportError } from './export.ts';
 import { registerPolicyMetrics } from './metrics.ts';
 import { exportFacts, type ObservedPolicy, observePolicy } from './observe.ts';
 import { type AskedReadings, decideOnRecentReadings } from './recent-readings.ts';
@@ -148,7 +148,7 @@ async function exportNoting(context: PolicyContext, policy: RotationPolicy, clus
     await exportIfStale(context, policy, cluster);
     context.exportFailures.delete(key);
   } catch (error) {
-    if (!isRace(error)) context.exportFailures.set(key, messageOf(error));
+    if (!isRace(error) && !(error instanceof SecondExportError)) context.exportFailures.set(key, messageOf(error));
     throw error;
   }
 }

@@ -37,7 +37,11 @@ export interface ExportRevisions {
   /** Newest first. */
   list(): Promise<ExportRevision[]>;
   /** Fails with `already-exists` if another replica has added a revision since `earlier` was listed. */
-  add(earlier: readonly ExportRevision[], sealed: Uint8Array, annotations: Record<string, string>): Promise<void>;
+  add(
+    earlier: readonly ExportRevision[],
+    sealed: Uint8Array,
+    metadata: Pick<KubeObject['metadata'], 'labels' | 'annotations'>,
+  ): Promise<void>;
   remove(revision: ExportRevision): Promise<void>;
 }
 
@@ -55,9 +59,13 @@ export function exportRevisions(client: KubeClient, { namespace, name }: ObjectN
         }))
         .sort((a, b) => b.revision - a.revision);
     },
-    async add([newest], sealed, annotations) {
+    async add([newest], sealed, metadata) {
       const revision = (newest?.revision ?? 0) + 1;
-      const fields = { metadata: { labels, annotations }, revision, data: exportRevisionData(sealed) };
+      const fields = {
+        metadata: { ...metadata, labels: { ...metadata.labels, ...labels } },
+        revision,
+        data: exportRevisionData(sealed),
+      };
       await objects.create(exportRevisionName(name, revision), fields);
     },
     remove: ({ metadata }) => objects.delete(metadata.name),
