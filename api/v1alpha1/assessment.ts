@@ -10,6 +10,7 @@ export const FINDING_KINDS = [
   'StoreOutdated',
   'Blocked',
   'Unfinished',
+  'Unexported',
   'Drift',
   'Unconfirmed',
   'RebootRequired',

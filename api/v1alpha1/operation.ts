@@ -45,6 +45,7 @@ const Condition = z.strictObject({
     'AggregatorAccepted',
     'RootCaPublished',
     'AuthenticationReset',
+    'CredentialsUnsaved',
     'KeyRotation',
     'EtcdDataEncryptionUpToDate',
     'Rotation',

@@ -81,6 +81,8 @@ export interface EngineStore extends DocumentStore {
   access?(): Promise<ClusterAccess>;
   /** Whether the store is in the cluster that it describes. Known after `readState`. */
   isInside?(): boolean;
+  /** Whether an owner's export holds the new CAs of the running rotation. Absent for a directory. */
+  isCaRecordExported?(): Promise<boolean>;
   /** The exports of the key rotation's record. Absent for a directory. */
   readKeyExport?(): Promise<KeyExport>;
   /** The RotationPolicies that select the cluster. A directory has none. */

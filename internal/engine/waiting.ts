@@ -1,10 +1,12 @@
 import { type Awaited, awaitedAfter, isRestarting } from '../rotation/awaited.ts';
+import { lacksWayBack } from '../rotation/ca/way-back.ts';
 import type { Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { type Decision, PROVING_RECHECK_MS, RECHECK_MS, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
 import type { MachineObservation, Observation } from '../rotation/observation.ts';
 import { USERS_TURN } from '../rotation/remedies/index.ts';
 import { contextOf } from '../rotation/tracks.ts';
+import { withOwnCa } from './ca-track.ts';
 import type { ClientWatch } from './clients/watch.ts';
 import type { Observed, ObserveInput } from './observe/observe.ts';
 
@@ -68,6 +70,8 @@ export async function stillWaiting(
   if (observed === undefined || isFullReadingDue(observed)) return undefined;
   const readsKubernetes = !isUsersTurn && (waiting.kubernetes || ageOf(observed, input) >= SETTLE_RECHECK_MS);
   if (readsKubernetes) observed = await input.observe({ ...input, earlier: observed.observation });
+  // An export changes the advice at the hand-off.
+  if (isUsersTurn && lacksWayBack(observed.observation)) observed = await withOwnCa(input, observed);
   // The user judges from the list of API clients whether to continue. The logs are read in the background.
   if (readsKubernetes || isUsersTurn) observed = input.clients.observe(input, observed);
 

@@ -1,6 +1,7 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
 import { brokenPlane } from './broken.ts';
+import { discardAcknowledgement } from './ca/way-back.ts';
 import { type Context, DEFAULT_SETTINGS, firstOf, type Settings, type Step } from './context.ts';
 import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
 import { withNodeReleased } from './drain/release.ts';
@@ -25,6 +26,7 @@ const RULES: readonly Step[] = [
   retire,
   caughtUp,
   aborted,
+  discardAcknowledgement,
   quiescence,
   recorded,
   rebooting,

@@ -146,6 +146,8 @@ export type Decision =
        * Set if the action retries a step that has failed or is late. A blocked operation stays blocked during a retry.
        */
       readonly isRetry?: true;
+      /** Set if the action removes the acknowledgement of the hand-off. */
+      readonly dropsHandoff?: true;
       /** The kube-apiserver to stop just before the action, once the status changes in `mark` are stored. */
       readonly stop?: ApiServerStop;
       /** Status changes that are stored durably before the action runs. */

@@ -347,6 +347,12 @@ export interface StoreObservation {
   readonly otherOperations: readonly string[];
 }
 
+/** What is known of a new Kubernetes CA of the controller's own cluster. */
+export interface OwnCa {
+  /** Whether an owner's export holds it. A policy's export does not count, because it is inside the cluster. */
+  readonly isExported: boolean;
+}
+
 /** One immutable snapshot of the cluster. The result of `decide` depends on nothing else. */
 export interface Observation extends ClientObservation {
   /** When it was completed, milliseconds since the epoch. */
@@ -375,6 +381,8 @@ export interface Observation extends ClientObservation {
    */
   readonly unlisted?: Reading<readonly UnlistedMachine[]>;
   readonly kubernetes: KubernetesObservation;
+  /** Read only at the hand-off. */
+  readonly ownCa?: OwnCa | undefined;
   readonly join?: JoinObservation;
   readonly reboot?: RebootObservation;
   readonly repair?: RepairObservation;

@@ -1,5 +1,5 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
-import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { type CommandText, REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { messageOf } from '../../pkg/errors/index.ts';
 import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
@@ -20,6 +20,7 @@ import { whileDeclared, withUnreadSource } from '../operations/recovery/declarat
 import { clearLeftovers } from '../operations/recovery/leftovers.ts';
 import { createReport } from '../operations/report/report.ts';
 import { startOperation } from '../operations/start.ts';
+import { commandLine } from '../store/command-line.ts';
 import type { Logger } from '../telemetry/index.ts';
 import { orAborted } from './aborted.ts';
 import type { Caller } from './access/access.ts';
@@ -245,8 +246,9 @@ function confirmations(shared: Shared) {
       const { store, files } = call.cluster;
       using live = connect(shared, call, context);
       const waiting = await findOperation(store, request.name);
+      const commandText: CommandText = (args) => commandLine(args, call.cluster.selection(args.join(' ')));
       const operation = await promptly(call.cluster, waiting, live, (options) =>
-        confirmDownload(options, waiting, { token: request.handoffToken, user: call.caller.name, files }),
+        confirmDownload(options, waiting, { token: request.handoffToken, user: call.caller.name, files, commandText }),
       );
       await call.cluster.resume(request.name);
       return record(shared, call, operation, 'acknowledged the new credentials');

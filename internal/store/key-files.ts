@@ -3,6 +3,9 @@ import { ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
 /** The name of the bundle in a Secret and in an export. */
 export const BUNDLE_FILE = 'secrets.yaml';
 
+/** The name of the CA rotation's record there. */
+export const CA_RECORD_FILE = 'rotation.yaml';
+
 /** Whether a file is a rotation record, which holds the new keys until the bundle does. */
 export function isRecordFile(name: string): boolean {
   return /^[a-z]*rotation\.yaml$/.test(name);

@@ -92,6 +92,14 @@ export interface KeptKeys {
   restoreBundle(seen: Uint8Array, bytes: Uint8Array): Promise<void>;
 }
 
+/** The exports that may hold an encryption key. */
+export interface ExportsOfKey {
+  /** Whether an owner's export holds it. */
+  readonly isExported: boolean;
+  /** A policy's encrypted exports that a snapshot would hold. */
+  readonly inSnapshots: readonly Uint8Array[];
+}
+
 /**
  * The stored state of one cluster. Every write is atomic, and is durable when its promise resolves.
  * Errors: `StoreError`, which says whether the write certainly did not happen; `StaleOperationError`; `BundleError` for
@@ -108,6 +116,12 @@ export interface ClusterStore extends DocumentStore {
   policies?(): Promise<readonly GoverningPolicy[]>;
   /** Whether the controller has the only copy of a running rotation's keys. Absent for a directory. */
   isExportDue?(): Promise<boolean>;
+  /** Whether the store is in the cluster that it describes. Known after `readState`. Absent for a directory. */
+  isInside?(): boolean;
+  /** Whether an owner's export holds the new CAs of the running rotation. Absent for a directory. */
+  isCaRecordExported?(): Promise<boolean>;
+  /** The exports that may hold the encryption key with this fingerprint, which is in use. Absent for a directory. */
+  readExportsOfKey?(fingerprint: string): Promise<ExportsOfKey>;
   /** The exports of the key rotation's record. Absent for a directory. */
   readKeyExport?(): Promise<KeyExport>;
   /** The exports that may hold the cluster identity, if the store is inside the cluster. */

@@ -64,7 +64,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.advice':
     'While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted. At the hand-off, also what to do before you complete it. After a rotation, the next steps.',
   'status.conditions':
-    '`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
+    "`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. `CredentialsUnsaved` is true while the hand-off of the controller's own cluster accepts no acknowledgement, because nobody has fetched the new credentials or an export. The others track single steps.",
   'status.caRotation': 'Progress of the CAs, and the reboots, workloads and nodes of every type of operation.',
   'status.caRotation.targets': 'The CAs being replaced, fixed when the rotation starts.',
   'status.caRotation.certificates': 'Old and new SHA-256 fingerprint of each CA.',

@@ -345,6 +345,7 @@ spec:
                           - StoreOutdated
                           - Blocked
                           - Unfinished
+                          - Unexported
                           - Drift
                           - Unconfirmed
                           - RebootRequired
@@ -365,6 +366,7 @@ spec:
                           - StoreOutdated
                           - Blocked
                           - Unfinished
+                          - Unexported
                           - Drift
                           - Unconfirmed
                           - RebootRequired

@@ -621,7 +621,7 @@ spec:
                           trustRetiredCa:
                             type: boolean
                 conditions:
-                  description: "`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
+                  description: "`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. `CredentialsUnsaved` is true while the hand-off of the controller's own cluster accepts no acknowledgement, because nobody has fetched the new credentials or an export. The others track single steps."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -1,6 +1,7 @@
 import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { acknowledgeHandoff } from '../../operations/handoff/handoff.ts';
+import { checkWayBack } from '../../operations/handoff/way-back.ts';
 import { findOperation } from '../../operations/operations.ts';
 import { kubectlAcknowledge } from '../../store/kubernetes/index.ts';
 import { readHandOff } from '../../store/owner-steps.ts';
@@ -9,7 +10,7 @@ import { flag, type Invocation } from '../command.ts';
 import { clusterHeading } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
-import { commandFor } from '../open-target.ts';
+import { commandFor, remedyCommands } from '../open-target.ts';
 import { handOffLines } from './hand-off-text.ts';
 
 /**
@@ -23,6 +24,7 @@ export async function acknowledgeOnly(invocation: Invocation, cluster: Registere
   const ports = { store: cluster.store, connections: await environment.connections(), clock: environment.clock };
   using view = createClusterView(ports);
   await checkAdmitted({ kind: 'credentials', action: 'acknowledge', operation }, { ...ports, view });
+  await checkWayBack(cluster.store, operation, remedyCommands(invocation, cluster));
   for (const line of handOffLines(invocation, cluster, await readHandOff(cluster.store, operation), 'unwritten'))
     output.say(line);
   const problem = `you may not read the Secret ${cluster.resource.spec.bundleSecretRef.name}, so Ichor cannot issue credentials to you`;

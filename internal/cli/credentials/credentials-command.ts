@@ -7,7 +7,8 @@ import { finishCredentials, settleLeftovers } from '../../operations/handoff/fin
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { type MergedFile, mergeIntoHome, planMerge } from '../../operations/handoff/merge.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
-import { nextOf, operationUnderWay } from '../../operations/operations.ts';
+import { checkWayBack } from '../../operations/handoff/way-back.ts';
+import { findOperation, nextOf, operationUnderWay } from '../../operations/operations.ts';
 import { formerEndpoints } from '../../operations/restore/present.ts';
 import { restoreBundle } from '../../operations/restore/restore.ts';
 import { stillOutdated } from '../../operations/restore/still-outdated.ts';
@@ -129,6 +130,11 @@ async function handOver(
       `To complete the hand-off, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`,
     ].join('\n');
   }
+  await checkWayBack(
+    cluster.store,
+    await findOperation(cluster.store, waiting.metadata.name),
+    remedyCommands(invocation, cluster),
+  );
   if (flag(options, 'merge')) await checkMerge(invocation, cluster);
   const ask = flag(options, 'yes') ? undefined : environment.ask;
   if (ask) say(steps.join('\n'));

@@ -8,6 +8,7 @@ import { checkIdle, registerWithController } from '../../operations/register.ts'
 import { writeRegistration } from '../../operations/registration.ts';
 import { findBundle } from '../../store/index.ts';
 import { connectManagement, listClusters, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import { ownCluster } from '../../store/kubernetes/own-cluster.ts';
 import { defaultKubeconfigsOf } from '../access.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
@@ -50,8 +51,9 @@ export async function register(invocation: Invocation): Promise<ExitName> {
   } = await (directory === undefined ? fromFiles(invocation) : fromDirectory(invocation, directory));
   const name = nameOf(invocation) ?? cluster.name;
   const heading = `Cluster ${cluster.name} (${cluster.endpoint})`;
-  management.followRotation(name, { bundle: document.bundle, previous: undefined, record: undefined });
-  if (management.isOwnBundle(name)) checkAuditPolicy(invocation, loggingSecrets);
+  const own = ownCluster(management, client, namespace, name);
+  await own.compare({ bundle: document.bundle, previous: undefined, record: undefined });
+  if (own.isOwn()) checkAuditPolicy(invocation, loggingSecrets);
   const question = `Store its private keys in namespace ${namespace} of context ${context} (${client.server})?`;
   if (!(await confirm(invocation, heading, question))) return 'declined';
   const endpoints = list(options, 'endpoint') ?? contextIn(talosconfig).endpoints;

@@ -3,6 +3,7 @@ import type { Reconciled } from '../../engine/index.ts';
 import type { ClusterView } from '../../operations/cluster-view.ts';
 import { followOperation } from '../../operations/follow.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
+import { checkWayBack } from '../../operations/handoff/way-back.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { findOperation, resumeCommand } from '../../operations/operations.ts';
 import type { Estimate } from '../../operations/plan/estimate.ts';
@@ -150,6 +151,7 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
     say(`To complete the hand-off, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
     return !context.follow;
   }
+  await checkWayBack(store, await findOperation(store, name), remedyCommands(context, cluster));
   const lines = await switchedLines(cluster);
   await acknowledge(store, files, name);
   for (const line of [...lines, ...(isUnattended ? outstanding : [])]) say(line);

@@ -12,8 +12,8 @@ export interface PolicyContext extends ControllerContext {
   readonly policies: Informer<RotationPolicy>;
   readonly parsed: WeakMap<OperationResource, TalosOperation[]>;
   readonly answers: WeakMap<TalosCluster, Map<string, LiveFacts>>;
-  /** For each cluster by name, the version of its bundle that was found not to be the management cluster's own. */
-  readonly compared: Map<string, string>;
+  /** For each cluster by name, the version of its bundle that was last compared with the management cluster. */
+  readonly compared: Map<string, { readonly version: string; readonly isOwn: boolean }>;
   /** For each cluster by name, why its last export failed. */
   readonly exportFailures: Map<string, string>;
   /** For each cluster, the age recipients and the operation UIDs at the last check that found its export up to date. */

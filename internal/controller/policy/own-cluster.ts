@@ -11,10 +11,12 @@ import type { PolicyContext } from './context.ts';
 export async function isOwnCluster(context: PolicyContext, { metadata, status }: TalosCluster): Promise<boolean> {
   const store = openKubernetesStore(context.management, metadata);
   const version = `${metadata.uid} ${status?.bundleFingerprint}`;
-  if (store.isInside() || context.compared.get(keyOf(metadata)) === version) return store.isInside();
+  const known = context.compared.get(keyOf(metadata));
+  if (store.isInside()) return true;
+  if (known?.version === version) return known.isOwn;
   try {
     await store.readState();
-    context.compared.set(keyOf(metadata), version);
+    context.compared.set(keyOf(metadata), { version, isOwn: store.isInside() });
   } catch (error) {
     // No operation starts without a usable bundle.
     if (!isBundleProblem(error)) throw error;

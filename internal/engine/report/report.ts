@@ -7,6 +7,7 @@ import {
   ROTATION_FINALIZER,
   TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
+import { UNSAVED_CONDITION } from '../../rotation/ca/way-back.ts';
 import { bounded } from '../../rotation/clients/summary.ts';
 import { type Decision, retriesBlock, type StatusPatch } from '../../rotation/decision.ts';
 import { waitsAfter } from '../../rotation/hold.ts';
@@ -119,7 +120,8 @@ function conditionsOf(
     ...own,
     ...(decision.kind === 'act' ? (decision.conditions ?? []) : []),
   ];
-  const kept = status.conditions.filter((each) => !wanted.some((other) => other.type === each.type));
+  const renewed = [UNSAVED_CONDITION, ...wanted];
+  const kept = status.conditions.filter((each) => !renewed.some((other) => other.type === each.type));
   const changed = wanted.map((each) => {
     const before = status.conditions.find((other) => other.type === each.type);
     // `lastTransitionTime` changes only with the condition's value, because settle times are measured from it.
@@ -158,9 +160,10 @@ function withoutNumbers(message: string): string {
 export function changeOf(operation: TalosOperation, decision: Decision, status: OperationStatus): OperationChange {
   const effect = decision.kind === 'act' ? decision.effect.kind : undefined;
   const released = operation.metadata.finalizers.filter((each) => each !== ROTATION_FINALIZER);
+  const isEntering = effect === 'enter-stage' && status.stage === 'AwaitingCredentials';
   return {
     status,
-    ...(effect === 'enter-stage' && status.stage === 'AwaitingCredentials' ? { dropHandoff: true } : {}),
+    ...(isEntering || (decision.kind === 'act' && decision.dropsHandoff) ? { dropHandoff: true } : {}),
     ...(effect === 'complete' || effect === 'abandon' ? { finalizers: released } : {}),
   };
 }

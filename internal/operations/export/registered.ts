@@ -1,7 +1,7 @@
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { BUNDLE_FILE, isRecordFile, isRotationFile } from '../../store/key-files.ts';
-import { identityReceipts, type KubernetesStore, type StoredKeys } from '../../store/kubernetes/index.ts';
+import { type KubernetesStore, type StoredKeys, secretReceipts } from '../../store/kubernetes/index.ts';
 import { openPlainBundle } from '../../store/kubernetes/plain-bundle.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
 import type { ExportOptions } from './export-bundle.ts';
@@ -33,7 +33,7 @@ export async function backUpRegistered(
     ...exported,
     async recordSaved(lasting = []) {
       try {
-        await store.markExported(files, [...lasting, ...identityReceipts(exported.inventory)]);
+        await store.markExported(files, [...lasting, ...secretReceipts(exported.inventory)]);
         return [...notes, ...(await releaseNotes(store))];
       } catch (error) {
         if (!isKubeError(error, 'forbidden')) throw error;

@@ -1,4 +1,4 @@
-import { handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type CommandText, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { checkAdmitted } from '../admission/ways-out.ts';
 import { auditUserAction } from '../audit.ts';
 import { OperationError } from '../error.ts';
@@ -11,6 +11,7 @@ import {
   issueCredentials,
   offerCredentials,
 } from './handoff.ts';
+import { checkWayBack } from './way-back.ts';
 
 /**
  * Issues credentials to a remote user, and returns them only once the audit entry is stored.
@@ -20,10 +21,13 @@ export async function downloadCredentials(
   options: HandoffOptions,
   operation: TalosOperation,
   user: string,
-): Promise<IssuedCredentials & { readonly token: string }> {
+): Promise<Omit<IssuedCredentials, 'record'> & { readonly token: string }> {
   await checkAdmitted({ kind: 'credentials', action: 'download', operation }, options);
-  const issued = await issueCredentials(options);
+  const { record, ...issued } = await issueCredentials(options);
   await auditUserAction(options, operation, `${user} downloaded admin credentials`);
+  // A user who has hung up gets no files.
+  options.signal.throwIfAborted();
+  await record();
   return { ...issued, token: handoffToken(operation.status.caRotation) };
 }
 
@@ -38,7 +42,13 @@ export async function confirmDownload(
     token,
     user,
     files,
-  }: { readonly token: string; readonly user: string; readonly files: CredentialFiles | undefined },
+    commandText,
+  }: {
+    readonly token: string;
+    readonly user: string;
+    readonly files: CredentialFiles | undefined;
+    readonly commandText: CommandText;
+  },
 ): Promise<TalosOperation> {
   const { metadata, status } = operation;
   await checkAdmitted({ kind: 'credentials', action: 'acknowledge', operation }, options);
@@ -49,6 +59,7 @@ export async function confirmDownload(
       'Download the credentials again.',
     );
   }
+  await checkWayBack(options.store, operation, commandText);
   if (files === undefined) return acknowledgeHandoff(options.store, metadata.name, user);
   await offerCredentials(options, files);
   return acknowledge(options.store, files, metadata.name, user);

@@ -42,6 +42,11 @@ export interface IssuedCredentials {
   readonly texts: { readonly talosconfig: string; readonly kubeconfig: string };
   /** The endpoints against which the credentials were verified, one line each. */
   readonly tried: readonly string[];
+  /**
+   * Records the kubeconfig's certificate on the operation. Call it only once the user has the files, because the record
+   * lets the controller's own cluster pass its hand-off.
+   */
+  record(): Promise<void>;
 }
 
 /** Stands in for a user who has no files to update, such as one who downloads the credentials. */
@@ -52,8 +57,9 @@ const NO_FILES: Pick<CredentialFiles, 'read' | 'path'> = {
 
 /** Issues the new credentials and writes them beside the current ones as `*.new`. Returns what they were verified against. */
 export async function offerCredentials(options: HandoffOptions, files: CredentialFiles): Promise<readonly string[]> {
-  const { texts, tried } = await issueCredentials(options, files);
+  const { texts, tried, record } = await issueCredentials(options, files);
   await files.offer(texts);
+  await record();
   const warning = await keepTalosconfigCopy(options.store, texts.talosconfig);
   if (warning !== undefined) options.say(warning);
   return tried;
@@ -61,7 +67,7 @@ export async function offerCredentials(options: HandoffOptions, files: Credentia
 
 /**
  * Issues a new talosconfig and kubeconfig, based on the user's current `files` if there are any, and verifies them over
- * new connections. Stores only the kubeconfig's fingerprint. Retries transient errors for up to ten minutes per call.
+ * new connections. Retries transient errors for up to ten minutes per call.
  */
 export async function issueCredentials(
   options: HandoffOptions,
@@ -90,11 +96,6 @@ export async function issueCredentials(
     ...routesOf(view.session),
     controlPlanes: planes,
   });
-  if (credentials.kubernetesFingerprint !== undefined) {
-    await recordIssued(store, credentials.kubernetesFingerprint).catch((error: unknown) =>
-      options.say(`warning: cannot record the new kubeconfig, so its users will be listed as old: ${messageOf(error)}`),
-    );
-  }
   // Ichor does not shorten the certificate, because it must last until the end of the rotation, however late that is.
   if (credentials.outlivesSetting) {
     options.say(
@@ -106,7 +107,16 @@ export async function issueCredentials(
     kubeconfig: updateKubeconfig(kubeconfig, withUserRoute(issuedAccess(credentials.kubeconfig), route)).text,
   };
   for (const warning of await noteExpiry(store, texts)) options.say(warning);
-  return { texts, tried };
+  return { texts, tried, record: () => recordOrWarn(options, credentials.kubernetesFingerprint) };
+}
+
+async function recordOrWarn({ store, say }: HandoffOptions, fingerprint: string | undefined): Promise<void> {
+  if (fingerprint === undefined) return;
+  await recordIssued(store, fingerprint).catch((error: unknown) => {
+    say(`warning: cannot record the new kubeconfig, so its users will be listed as old: ${messageOf(error)}`);
+    if (store.isInside?.())
+      say('The controller runs in this cluster, so the hand-off now needs an export from ichor cluster bundle-export.');
+  });
 }
 
 /** Downloaded credentials get the cluster's proxies, but neither their passwords nor this host's server address. */

@@ -1,10 +1,11 @@
-import type { Assessment, NextStep, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Assessment, Finding, NextStep, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { OnActivity } from '../../engine/activity.ts';
 import { unrepairedDrift } from '../../engine/history/unrepaired-drift.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
+import { EXPORT_NOW } from '../../rotation/keys/export-wait.ts';
 import { wrongLabels } from '../../rotation/membership/role-labels.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { hasRefusedSource, isRefused } from '../../rotation/queue.ts';
@@ -30,6 +31,7 @@ import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
+import { unexportedKeyFindings } from './unexported-key.ts';
 import { assessWorkloads } from './workload-findings.ts';
 
 /** An assessment, with the store and node state from which it was computed. */
@@ -114,23 +116,33 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   const judged = await judgeWorkloads({ ...ports, view, machines: seen.machines, isOutdated }, operations);
   const others = [...idle.findings, ...found];
   const { next: workloadStep, ...ofWorkloads } = assessWorkloads(judged, compared);
-  const findings = withCauses([...others, ...ofWorkloads.findings], compared, {
+  const unexported = await unexportedKeyFindings(store, operations, running);
+  const findings = withCauses([...others, ...unexported, ...ofWorkloads.findings], compared, {
     machines,
     unread: secrets.unread,
     operations,
   });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
-  const step =
+  const urgent =
     idleStep(idle, stored, compared) ||
     (others.length > 0 &&
-      (await nextStep(facts, { ...stored, underWay: running, kept: { ...stored.kept, excludeNodes } }, compared))) ||
-    workloadStep;
+      (await nextStep(facts, { ...stored, underWay: running, kept: { ...stored.kept, excludeNodes } }, compared)));
+  const step = withExport(unexported, urgent, workloadStep);
   const next = step && {
     ...step,
     description: withProxyAdvice(withEndpoints(step, store, compared), compared.incomplete),
   };
   const assessment = { ...ofWorkloads, findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure, judged: judged.operations };
+}
+
+/** An export needs no healthy cluster, so it is the thing to do while the controller works. */
+function withExport(
+  unexported: readonly Finding[],
+  urgent: NextStep | false,
+  last: NextStep | undefined,
+): NextStep | undefined {
+  return unexported.length > 0 && (!urgent || urgent.action === 'wait') ? EXPORT_NOW : urgent || last;
 }
 
 /** If not even an endpoint answers, the control planes may have been replaced. */

@@ -1,4 +1,4 @@
-import type { OperationStage } from '../../../api/v1alpha1/index.ts';
+import type { OperationStage, Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { Context } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, RECHECK_MS } from '../decision.ts';
@@ -23,13 +23,24 @@ export function hidesExport(layouts: readonly EncryptionLayout[]): boolean {
   return layouts.some((layout) => writerFor(layout, EXPORT_RESOURCE).provider !== 'identity');
 }
 
+/** The way to get a key out of the cluster. */
+export const EXPORT_NOW: Remedy = run('Export the bundle, and store the file outside the cluster.', [
+  'cluster',
+  'bundle-export',
+]);
+
+/** Whether a leak makes the operation too urgent to wait for an export. */
+export function skipsExportWait(operation: TalosOperation): boolean {
+  return isLeakResponse(operation) || HURRIED_ANNOTATION in operation.metadata.annotations;
+}
+
 /** What is known of the new key's exports, if the rotation has to wait for one. */
 function awaitedExport(
   { observation: { operation, keyExport } }: KeyContext,
   encryption: EncryptionPlan | undefined,
 ): (KeyExport & { readonly isHidden: boolean }) | undefined {
   if (keyExport === undefined || encryption === undefined) return undefined;
-  if (isLeakResponse(operation) || HURRIED_ANNOTATION in operation.metadata.annotations) return undefined;
+  if (skipsExportWait(operation)) return undefined;
   if (!isLocalKey(writerFor(finalLayout(encryption.route), 'secrets'))) return undefined;
   const isHidden = hidesExport(encryption.route);
   return keyExport.isExported || (keyExport.isInSnapshots && !isHidden) ? undefined : { ...keyExport, isHidden };
@@ -43,11 +54,10 @@ export function awaitExport(context: Context, next: OperationStage): Decision | 
   if (awaited === undefined) return undefined;
   const { policy, isHidden } = awaited;
   const cause = 'the new encryption key is stored only in this cluster, in a Secret that it is about to encrypt';
-  const exportNow = run('Export the bundle, and store the file outside the cluster.', ['cluster', 'bundle-export']);
   const blocker = (message: string, ...others: readonly string[]): Blocker => ({
     reason: 'AwaitingExport',
     message,
-    remedies: [exportNow, ...others.map(fix)],
+    remedies: [EXPORT_NOW, ...others.map(fix)],
   });
   if (isHidden) {
     const why = `A policy's export does not count, because the cluster encrypts ${EXPORT_RESOURCE} or is about to`;

@@ -21,9 +21,10 @@ const NO_PURGE: OptionChange = { flags: ['--no-purge-history'], field: 'spec.key
 function forHandOff(context: Context): readonly Remedy[] {
   const down = nodeDown(context);
   if (down !== undefined) return ADVISERS[down.reason]?.(context, down) ?? [fix(adviceFor(down.reason))];
-  return [
-    run('Complete the hand-off to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
-  ];
+  // In the controller's own cluster, the user's kubeconfig is among those that stop working.
+  const merge = context.observation.ownCa === undefined ? [] : ['--merge'];
+  const args = ['cluster', 'credentials', '--acknowledge', ...merge];
+  return [run('Complete the hand-off to the new talosconfig and kubeconfig.', args)];
 }
 
 function forApproval(context: Context): Remedy[] {

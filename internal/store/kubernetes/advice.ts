@@ -8,12 +8,14 @@ import {
   type Remedy,
 } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
+import { reportsNoWayBack, type WithConditions } from '../../rotation/ca/way-back.ts';
 import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
 import { type OwnerStep, workloadStepLines } from '../../rotation/owner-steps/step.ts';
 import { commandLine, commandsOf, kubectl } from '../command-line.ts';
 import type { ObjectName } from './objects.ts';
 
-type AdvisedStatus = Pick<OperationStatus, 'reason' | 'message' | 'remedies' | 'caRotation' | 'subject'>;
+type AdvisedStatus = Pick<OperationStatus, 'reason' | 'message' | 'remedies' | 'caRotation' | 'subject'> &
+  WithConditions;
 
 /** The options with which an ichor command selects a TalosCluster. */
 export function clusterSelection({ namespace, name }: ObjectName): string[] {
@@ -95,7 +97,7 @@ export function statusAdvice(
   if (remedies === undefined) return undefined;
   const ways = remedies.map((remedy) => [remedy.description, ...controllerCommands(cluster, operation, remedy)]);
   const isOwnersTurn = reason === 'AwaitingCredentials' && downAtHandOff(status) === undefined;
-  if (isOwnersTurn) {
+  if (isOwnersTurn && !reportsNoWayBack(status)) {
     const description = 'If an administrator already has the new credentials, complete the hand-off with kubectl.';
     ways.push([description, kubectlAcknowledge(cluster, operation, status)]);
   }

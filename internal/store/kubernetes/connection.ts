@@ -48,6 +48,11 @@ export function isTrustError(error: unknown): boolean {
   return isKubeError(error, 'untrusted-server', 'untrusted-client', 'unauthorized');
 }
 
+/** The Kubernetes CA of a bundle, with the old or the new one during a rotation. */
+export function kubernetesCasOf({ bundle, previous, record }: ClusterState): Certificate[] {
+  return [previous?.kubernetes, bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) => ca?.certificate ?? []);
+}
+
 class Connection implements Management {
   readonly client: KubeClient;
   readonly namespace: string;
@@ -84,10 +89,8 @@ class Connection implements Management {
    * This grants nothing new: a bundle only parses if each CA comes with its private key, and whoever holds the key of a
    * trusted CA can already act as the API server.
    */
-  followRotation(key: string, { bundle, previous, record }: ClusterState): void {
-    const cas = [previous?.kubernetes, bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) =>
-      ca ? [ca.certificate] : [],
-    );
+  followRotation(key: string, state: ClusterState): void {
+    const cas = kubernetesCasOf(state);
     const before = this.#trust();
     if (!cas.some(({ fingerprint }) => before.has(fingerprint))) return;
     this.#learned.set(key, cas);

@@ -17,7 +17,7 @@ export {
   receiptsOfExport,
   sealedIn,
 } from './export-revisions.ts';
-export { identityReceipts } from './exported-identity.ts';
+export { secretReceipts } from './exported-secrets.ts';
 export type { SecretObject } from './file-secrets.ts';
 export { lacksHealthCondition, withHealthCondition } from './health-conditions.ts';
 export { hasStoredKeys, readInitialBundle } from './initial-bundle.ts';

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ZodError } from 'zod';
+import { ISSUED_ANNOTATION } from '../../../api/v1alpha1/clients.ts';
 import {
   ACKNOWLEDGED_BY_ANNOTATION,
   HANDOFF_ANNOTATION,
@@ -142,7 +143,12 @@ async function update(
 ): Promise<TalosOperation> {
   let current = seen;
   if (change.spec || change.annotations || change.dropHandoff) {
-    const dropped = change.dropHandoff && { [HANDOFF_ANNOTATION]: null, [ACKNOWLEDGED_BY_ANNOTATION]: null };
+    // A certificate that was recorded before the hand-off, as in a copied manifest, is not from this rotation's CA.
+    const dropped = change.dropHandoff && {
+      [HANDOFF_ANNOTATION]: null,
+      [ACKNOWLEDGED_BY_ANNOTATION]: null,
+      [ISSUED_ANNOTATION]: null,
+    };
     const annotations = { ...change.annotations, ...dropped };
     const spec = mergePatch(seen.spec, { ...seen.spec, ...change.spec });
     current = parseOperation(await objects.patch(current, { metadata: { annotations }, spec }));

@@ -18,7 +18,7 @@ import {
   writeRecordFile,
 } from '../files/bundle-files.ts';
 import { replacedTalosCa, settlePreviousFiles } from '../files/settle-previous.ts';
-import { isRecordFile } from '../key-files.ts';
+import { CA_RECORD_FILE, isRecordFile } from '../key-files.ts';
 import { readOwnerSteps } from '../owner-steps.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
 import { noteAdminExpiry } from './admin-expiry.ts';
@@ -28,12 +28,13 @@ import { clusterLease, getCluster, listClusters } from './clusters.ts';
 import type { Management } from './connection.ts';
 import { documentStore } from './documents.ts';
 import { readPolicyExports, receiptsOfExport, visibleRevisions } from './export-revisions.ts';
-import { isIdentityExported, publishesCaOf } from './exported-identity.ts';
+import { isIdentityExported, isKeyExported } from './exported-secrets.ts';
 import { fileSecrets } from './file-secrets.ts';
 import { type KeyCustody, keyCustody } from './key-custody.ts';
-import { unexportedIn } from './key-hold.ts';
+import { type SecretData, unexportedIn } from './key-hold.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
+import { ownCluster } from './own-cluster.ts';
 import { ageFilesOnly } from './plain-bundle.ts';
 import { governingPolicies } from './policies.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
@@ -88,6 +89,7 @@ export function openKubernetesStore(
   // The lock check is inside the retry, so that it runs before every attempt.
   const guarded = lock ? fenced(management.client, lock, where) : management.client;
   const client = retry ? withRetry(guarded, retry) : guarded;
+  const own = ownCluster(management, client, namespace, where);
   let secretName = options.bundleSecret;
 
   async function readCluster(): Promise<TalosCluster> {
@@ -120,6 +122,12 @@ export function openKubernetesStore(
     return bytes && Buffer.from(bytes).toString('utf8');
   }
 
+  /** The files of the bundle Secret, and the names of those that no owner's export holds. */
+  async function readExported(): Promise<{ readonly keys: SecretData; readonly unexported: readonly string[] }> {
+    const [{ keys, receipts }, handedIn] = await Promise.all([copies.read(), store.exportedKeys()]);
+    return { keys, unexported: unexportedIn(keys, [...receipts, ...handedIn]) };
+  }
+
   const store: KubernetesStore = {
     namespace,
     name,
@@ -128,10 +136,15 @@ export function openKubernetesStore(
     ...documents,
     ...keyCustody(client, options, copies),
     readCluster,
-    async isExportDue() {
-      const [{ keys, receipts }, handedIn] = await Promise.all([copies.read(), store.exportedKeys()]);
-      return unexportedIn(keys, [...receipts, ...handedIn]).some(isRecordFile);
+    isExportDue: async () => (await readExported()).unexported.some(isRecordFile),
+    async isCaRecordExported() {
+      const { keys, unexported } = await readExported();
+      return CA_RECORD_FILE in keys && !unexported.includes(CA_RECORD_FILE);
     },
+    readExportsOfKey: async (fingerprint) => ({
+      isExported: await isKeyExported(store, fingerprint),
+      inSnapshots: (await visibleRevisions(client, options)).map(({ sealed }) => sealed),
+    }),
     async readKeyExport() {
       const [{ keys, receipts }, handedIn, revisions, policies] = await Promise.all([
         copies.read(),
@@ -149,7 +162,7 @@ export function openKubernetesStore(
     },
     async readIdentityExports() {
       const { bundle } = await store.readState();
-      if (!store.isInside() && !(await publishesCaOf(client, namespace, bundle))) return undefined;
+      if (!store.isInside()) return undefined;
       return {
         isExported: await isIdentityExported(store, bundle, await copies.read()),
         ofPolicy: await readPolicyExports(client, options),
@@ -199,10 +212,10 @@ export function openKubernetesStore(
       return [...archived, ...unarchived];
     },
     readBundle: () => secret(readBundleFile),
-    isInside: () => management.isOwnBundle?.(where) === true,
+    isInside: own.isOwn,
     async readState() {
       const state = await secret(readClusterState);
-      management.followRotation?.(where, state);
+      await own.compare(state);
       return state;
     },
     writeRecord: (record) => asHolder((at) => writeRecordFile(at, record)),

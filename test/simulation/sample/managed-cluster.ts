@@ -9,7 +9,7 @@ import { shapeFor } from '../../../internal/simulator/configuration.ts';
 import { objectsOf, registerCluster } from '../../../internal/store/kubernetes/index.ts';
 import { readLeaks } from '../../../internal/store/leaked-secrets.ts';
 import { createSilentLogger } from '../../../internal/telemetry/index.ts';
-import { CreateOperationRequestSchema } from '../../../proto/generated/ichor/v1/service_pb.ts';
+import { RotationService } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
 import { bundleText } from '../../builders/own-bundle.ts';
 import { createCluster } from '../journeys/cluster.ts';
@@ -28,7 +28,9 @@ export function apiOf(witness, fleet, cluster) {
   const caller = { name: 'admin', authorize: async () => undefined };
   const context = { values: { get: () => async () => caller }, signal: new AbortController().signal };
   return (method, fields) =>
-    witness.time.during(service[method](create(CreateOperationRequestSchema, { ...cluster, ...fields }), context));
+    witness.time.during(
+      service[method](create(RotationService.method[method].input, { ...cluster, ...fields }), context),
+    );
 }
 
 /** A simulated cluster that is registered with the real controller. `wrap` changes what the controller sees. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
 import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
-import { labelledInventory } from '../../../internal/operations/export/inventory.ts';
+import { labelledForm, labelledInventory } from '../../../internal/operations/export/inventory.ts';
 import { writerFor } from '../../../internal/rotation/keys/resources.ts';
 import { exportRevisions, objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { CONFIG_MAP } from '../../../internal/store/kubernetes/objects.ts';
@@ -68,6 +68,15 @@ describe('a rotation of the encryption key by a controller in its own cluster', 
 
     expect(await cluster.ichor(ROTATE)).toMatchObject({ code: 0 });
     expect(cluster.writer()).not.toBe(before);
+  });
+
+  it('also announces the wait through a proxy, whose kubeconfig does not have the CA of the cluster', async () => {
+    const { management, world, ichor } = await aManagedCluster();
+    const data = { 'ca.crt': world.bundle.kubernetes.certificate.pem };
+    await objectsOf(management.client, CONFIG_MAP, CLUSTER.namespace).create('kube-root-ca.crt', { data });
+
+    expect((await ichor('cluster rotate --only etcd-encryption --dry-run')).stdout).toMatch(/waits\s+before\s+Issuing/);
+    expect(await ichor(ROTATE)).toMatchObject({ code: 5 });
   });
 
   it('ends the wait only for an export that opens later backups', async () => {
@@ -291,6 +300,49 @@ describe("a policy for the controller's own cluster", () => {
     await cluster.wait(300_000);
 
     expect(await cluster.rotated()).toEqual(['etcdEncryption']);
+  });
+
+  it.each(['before', 'during'])(
+    'keeps its export through a key rotation if a second one, made %s it, also asks for one',
+    async (when) => {
+      const cluster = await anOwnCluster();
+      const other = { recipients: [await identityToRecipient(await generateX25519Identity())] };
+      const wait = async () => {
+        await cluster.rotateKey({ awaitApproval: true });
+        await cluster.until('key', 'WaitingApproval');
+      };
+      if (when === 'during') await wait();
+      await cluster.policy({ export: exported, talosToken: { interval: '30d' } });
+      await cluster.wait(20_000);
+      const spec = { clusters: { names: [CLUSTER.name] }, export: other, bootstrapToken: { interval: '30d' } };
+      await cluster.policies.create('second', { spec });
+      const readers = async () => (await cluster.revisions()).map(({ sealed }) => labelledForm(sealed).recipients);
+      const seen = new Set(await readers());
+      if (when === 'before') await wait();
+
+      for (let look = 0; look < 30; look += 1) {
+        await cluster.wait(4_000);
+        for (const each of await readers()) seen.add(each);
+        const { conditions } = (await cluster.policies.get('second')).status;
+        expect(conditions.find(({ type }) => type === 'Ready').message).toContain('export of the policy keys');
+      }
+
+      expect(seen.size).toBe(1);
+    },
+  );
+
+  it("rotates the key although a second policy's export is refused", async () => {
+    const cluster = await anOwnCluster();
+    await cluster.policy({ export: exported, etcdEncryption: {} });
+    await cluster.wait(20_000);
+    const spec = { clusters: { names: [CLUSTER.name] }, export: exported, talosToken: { interval: '30d' } };
+    await cluster.policies.create('second', { spec });
+    await cluster.wait(20_000);
+
+    await cluster.policies.patch('keys', { spec: { etcdEncryption: { provider: 'aescbc' } } });
+    await cluster.wait(180_000);
+
+    expect([await cluster.rotated(), (await cluster.ready()).status]).toEqual([['etcdEncryption'], 'True']);
   });
 
   it('writes no revision, and needs no export, from a separate management cluster', async () => {

@@ -30,6 +30,7 @@ const KINDS: Readonly<Record<string, Finding & { readonly title: string }>> = {
   WorkloadFailing: { tone: 'danger', label: 'Workload failing', title: 'Workloads are failing after a rotation' },
   Blocked: { tone: 'danger', label: 'Blocked', title: 'An operation cannot proceed' },
   Unfinished: { tone: 'warning', label: 'Unfinished', title: 'A rotation is unfinished' },
+  Unexported: { tone: 'danger', label: 'Key not exported', title: 'No export holds the encryption key' },
   Drift: { tone: 'warning', label: 'Drift', title: 'Nodes differ from the secrets bundle' },
   Unconfirmed: { tone: 'warning', label: 'Unconfirmed node', title: 'Nodes are not confirmed after a leak' },
   RebootRequired: { tone: 'warning', label: 'Reboot required', title: 'Control planes need a reboot' },
