@@ -42,6 +42,7 @@ export {
   type EvacuationStatus,
   HANDOFF_ANNOTATION,
   handoffToken,
+  newRootCaOf,
   type OperationCondition,
   type OperationSpec,
   type OperationStatus,
@@ -118,6 +119,8 @@ export {
   type WorkloadRow,
 } from './workload-outcomes.ts';
 export {
+  type DataPod,
+  MAX_DATA_PODS,
   MAX_NAMED_WORKLOADS,
   type RestartChoice,
   RestartPolicy,

@@ -238,6 +238,11 @@ export function pendingStatus(): OperationStatus {
   };
 }
 
+/** The fingerprint of the new Kubernetes CA, once a rotation of it has stored one. */
+export function newRootCaOf({ certificates }: Pick<CaRotationStatus, 'certificates'>): string | undefined {
+  return certificates.find(({ name }) => name === 'kubernetes')?.new;
+}
+
 /**
  * The token by which an operator acknowledges the hand-off: the fingerprints of
  * the new certificate authorities, as `status.caRotation.certificates` shows

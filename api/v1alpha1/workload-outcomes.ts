@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { Timestamp } from './fields.ts';
+import { DataPod } from './workloads.ts';
 
 /** How a workload has come through a rotation, worst first. */
 export const WORKLOAD_OUTCOMES = ['Down', 'CutOff', 'Unknown', 'Working'] as const;
@@ -33,6 +34,8 @@ export const WorkloadRecord = z.strictObject({
   leftBecause: z.string().optional(),
   /** The name of the way to restart it, unless that is a plain rollout. */
   procedure: z.string().optional(),
+  /** Its old pods that hold data in an emptyDir. */
+  dataPods: z.array(DataPod).optional(),
   /** How many of its pods were ready before Ichor first stopped one, or else at the first check. Removed once it works. */
   readyBefore: z.int().nonnegative().optional(),
   /** The API version of its owner, unless that is a Deployment, StatefulSet or DaemonSet. */

@@ -5,7 +5,10 @@ import { Timestamp } from './fields.ts';
 /** How many workloads the status names. `total` counts all of them. */
 export const MAX_NAMED_WORKLOADS = 200;
 
-/** With the value `true` on a workload or its pods, Ichor never restarts it. */
+/**
+ * With the value `true` on a workload or its pods, Ichor never restarts it. The value `for-` and the start of a
+ * rotation's fingerprint counts only for that rotation.
+ */
 export const SKIP_RESTART_ANNOTATION = 'ichor.maesh.dev/skip-restart';
 
 /**
@@ -41,6 +44,20 @@ export const RootCaBundleStatus = z.strictObject({
   projectingSince: Timestamp.optional(),
 });
 
+/** How many of a workload's pods with data the status keeps. */
+export const MAX_DATA_PODS = 5;
+
+/** A pod that holds data in an emptyDir, with what its owner needs to restart it in place. */
+export const DataPod = z.strictObject({
+  name: z.string(),
+  volumes: z.array(z.string()),
+  /** Its node, as talosctl takes it. */
+  address: z.string(),
+  /** As `NAME:ID`. Absent if Talos cannot restart them. */
+  containers: z.array(z.string()).optional(),
+});
+export type DataPod = z.infer<typeof DataPod>;
+
 /** Workloads with pods that may have started without the new Kubernetes CA. */
 export const StaleWorkloadsStatus = z.strictObject({
   total: z.int().nonnegative(),
@@ -48,7 +65,14 @@ export const StaleWorkloadsStatus = z.strictObject({
   owners: z.array(z.string()).max(MAX_NAMED_WORKLOADS),
   /** For those that need more than the usual restart: why Ichor left each, and the name of the way to restart it. */
   details: z
-    .array(z.strictObject({ owner: z.string(), reason: z.string(), procedure: z.string().optional() }))
+    .array(
+      z.strictObject({
+        owner: z.string(),
+        reason: z.string(),
+        procedure: z.string().optional(),
+        dataPods: z.array(DataPod).optional(),
+      }),
+    )
     .max(MAX_NAMED_WORKLOADS)
     .optional(),
   /** Those that the switch to the new CA waits for. */
@@ -72,7 +96,9 @@ export const WORKLOAD_REASONS = {
     'Kubelets are updating ca.crt in running pods, whose clients may take five more minutes to reread it. No action is needed.',
   RemovingRootCABundle:
     'Ichor restores kube-root-ca.crt and deletes the admission policy ichor-root-ca-bundle. This needs a working Kubernetes API.',
-  AwaitingWorkloadRestarts: `The new Kubernetes CA waits for restarts that only you can make. Take the steps that ichor cluster status lists. To continue without one, annotate it with ichor.maesh.dev/skip-restart=true, or ${CLAUSES.skipWorkload.cli}.`,
+  AwaitingWorkloadRestarts: `The new Kubernetes CA waits for restarts that only you can make. Take the steps that ichor cluster status lists. To continue without one, add the skip annotation that it prints, or ${CLAUSES.skipWorkload.cli}.`,
+  RebootErasesData:
+    'The rotation reboots a node with a pod that holds data in an emptyDir, or that nothing recreates. Move the data to a persistent volume, or the pod to a node that does not reboot. To give it up, annotate the pod with cluster-autoscaler.kubernetes.io/safe-to-evict=true.',
   WorkloadsListed: 'Ichor recorded which workloads still need a restart. ichor cluster status lists them.',
   KubeletCertificatePending:
     'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review its newest request (kubectl get csr) and run kubectl certificate approve.',

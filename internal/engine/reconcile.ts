@@ -73,6 +73,7 @@ export function createShell(options: EngineOptions, session: Session): Shell {
     session,
     identities: createIdentities(ports.clock, options.issueLeaf),
     memory: createMemory(ports.clock, options.configs),
+    mayRestart: true,
     failures: {},
     waiting: undefined,
     actedAt: -Infinity,

@@ -36,6 +36,7 @@ export interface Shell {
   readonly settings: Settings;
   readonly newCa: typeof newCa;
   readonly render: Render;
+  readonly mayRestart: true;
   readonly failures: Failures;
   readonly clients: ClientWatch;
   waiting: Waiting | undefined;

@@ -4,7 +4,7 @@ import { type Operation, WorkloadRowSchema } from '../../proto/generated/ichor/v
 import { outcomesOf } from '../rotation/outcomes/rows.ts';
 import { staleWorkloadsOf } from '../rotation/workloads/listed.ts';
 import { isSkippedBy, shownName } from '../rotation/workloads/names.ts';
-import { skipCommand } from '../rotation/workloads/steps.ts';
+import { skipAnnotation, skipCommand } from '../rotation/workloads/skip.ts';
 
 const NOT_AWAITED = 'it is skipped, so Ichor did not wait for it to come back; check that its pods are ready';
 
@@ -44,7 +44,10 @@ export function workloadFields(operation: TalosOperation): Pick<Operation, 'work
       leftBecause: reason,
       command: command ?? '',
       note,
-      ...(awaited.includes(owner) && { awaited: true, skipCommand: skipCommand(owner) ?? '' }),
+      ...(awaited.includes(owner) && {
+        awaited: true,
+        skipCommand: skipCommand({ owner }, skipAnnotation(operation)) ?? '',
+      }),
     })),
     ...(operation.status.caRotation.workloads ?? []).map(({ owner, action, leftBecause = '', readyBefore }) => ({
       name: shownName(owner),

@@ -70,7 +70,7 @@ export interface LeaseObject extends KubeObject {
 interface Reference {
   readonly name?: string;
   readonly key?: string;
-  readonly items?: readonly { readonly key: string }[];
+  readonly items?: readonly { readonly key: string; readonly path?: string }[];
   readonly optional?: boolean;
 }
 
@@ -80,7 +80,7 @@ export interface Volume {
   readonly hostPath?: { readonly path: string };
   readonly configMap?: Reference;
   readonly secret?: Omit<Reference, 'name'> & { readonly secretName?: string };
-  readonly persistentVolumeClaim?: { readonly claimName: string };
+  readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean };
   readonly projected?: {
     readonly sources?: readonly {
       readonly configMap?: Reference;
@@ -126,7 +126,11 @@ export interface Container {
     readonly valueFrom?: { readonly configMapKeyRef?: Reference; readonly secretKeyRef?: Reference };
   }[];
   readonly envFrom?: readonly { readonly configMapRef?: Reference; readonly secretRef?: Reference }[];
-  readonly volumeMounts?: readonly { readonly name: string; readonly mountPath?: string }[];
+  readonly volumeMounts?: readonly {
+    readonly name: string;
+    readonly mountPath?: string;
+    readonly readOnly?: boolean;
+  }[];
   readonly volumeDevices?: readonly object[];
 }
 
@@ -161,6 +165,7 @@ export interface PodObject extends KubeObject {
   readonly status?: {
     readonly phase?: 'Pending' | 'Running' | 'Succeeded' | 'Failed' | 'Unknown';
     readonly startTime?: string;
+    readonly hostIP?: string;
     readonly nominatedNodeName?: string;
     readonly conditions?: readonly Condition[];
     readonly containerStatuses?: readonly ContainerStatus[];
@@ -225,6 +230,7 @@ export interface WorkloadObject extends KubeObject {
   readonly spec: {
     readonly replicas?: number;
     readonly paused?: boolean;
+    readonly minReadySeconds?: number;
     readonly podManagementPolicy?: string;
     readonly selector?: LabelSelector;
     readonly strategy?: Strategy;

@@ -63,7 +63,7 @@ describe.each([DEFAULT_CA, KEY])('a restart in place with %s', (flags) => {
       const { code, text } = await desk.rotate(`${flags} ${more}`);
 
       expect([code, desk.fates()], text).toEqual([0, ['replaced']]);
-      expect(text).toMatch(/erases the emptyDir volumes of these workloads: apps\/\S*alder/);
+      expect(text).toMatch(/erases the data of these workloads: apps\/\S*alder \(the emptyDir db\)/);
       expect(desk.apps[0].pods.flatMap(({ stops }) => stops)).toEqual([]);
     },
   );
@@ -146,7 +146,7 @@ describe('a restart in place', () => {
     const desk = await aDesk('1+1', [{ ...PAIR, placement: 'apart' }]);
     const { site } = desk;
     desk.hooks.onStage = () => {
-      if (!desk.story.at(-1).includes('when its pods have the new ca.crt')) return;
+      if (!desk.story.at(-1).includes('restarting kube-system/Deployment/coredns')) return;
       desk.hooks.onStage = () => undefined;
       cutPower(site, site.world.find('w1'), 86_400);
     };

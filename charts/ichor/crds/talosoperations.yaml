@@ -1119,6 +1119,27 @@ spec:
                                 type: string
                               procedure:
                                 type: string
+                              dataPods:
+                                type: array
+                                items:
+                                  type: object
+                                  required:
+                                    - name
+                                    - volumes
+                                    - address
+                                  properties:
+                                    name:
+                                      type: string
+                                    volumes:
+                                      type: array
+                                      items:
+                                        type: string
+                                    address:
+                                      type: string
+                                    containers:
+                                      type: array
+                                      items:
+                                        type: string
                         awaited:
                           maxItems: 200
                           type: array
@@ -1176,6 +1197,27 @@ spec:
                             type: string
                           procedure:
                             type: string
+                          dataPods:
+                            type: array
+                            items:
+                              type: object
+                              required:
+                                - name
+                                - volumes
+                                - address
+                              properties:
+                                name:
+                                  type: string
+                                volumes:
+                                  type: array
+                                  items:
+                                    type: string
+                                address:
+                                  type: string
+                                containers:
+                                  type: array
+                                  items:
+                                    type: string
                           readyBefore:
                             type: integer
                             minimum: 0

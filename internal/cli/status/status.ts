@@ -80,7 +80,8 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     ...[...checks, ...(failed ? tracked.failures : [])].map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings }),
     ...failureLines(invocation, status).map((line) => `${failed ? 'Check failed' : 'Warning'}: ${line}`),
-    ...(status.workloads?.items.flatMap(({ dismissal }) => dismissal ?? []).slice(0, 1) ?? []),
+    ...(status.workloads?.items.flatMap(({ dismissal, isFailing }) => (isFailing && dismissal) || []).slice(0, 1) ??
+      []),
     ...nextLines(invocation, cluster, status).map((line) => `Next: ${line}`),
     ...(live.cluster === null ? await copiesAdvice(environment) : []),
     healthLine(status, expiresSoon, tracked.failures.length > 0),

@@ -11,7 +11,7 @@ import {
   tokenLifetimes,
   unreadySince,
 } from '../../../pkg/kube/index.ts';
-import { hasDatabaseInEmptyDir } from '../../../pkg/kube/workloads/empty-dirs.ts';
+import { emptyDirsOf } from '../../../pkg/kube/workloads/empty-dirs.ts';
 import { wasRestartedInPlace } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import { tokenPaths } from '../../../pkg/kube/workloads/tokens.ts';
 import { isTokenOf, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
@@ -29,6 +29,7 @@ interface OldTokenOptions {
   readonly requests?: RestartRequests;
   readonly survey?: Survey;
   readonly planes?: SurveyQuery['planes'];
+  readonly machines?: SurveyQuery['machines'];
   /**
    * The new service-account key. Set if the nodes accept several old keys: a token of any other key then counts as old.
    */
@@ -43,7 +44,7 @@ export async function readOldTokens(
   client: KubeClient,
   operation: TalosOperation,
   old: ServiceAccountKey,
-  { now = 0, aheadMs, requests = new Map(), next, survey = new Survey(), planes }: OldTokenOptions = {},
+  { now = 0, aheadMs, requests = new Map(), next, survey = new Survey(), planes, machines }: OldTokenOptions = {},
 ): Promise<OldTokens> {
   const { metadata, spec, status } = operation;
   const { signingSince, convergedAt } = status.keyRotation ?? {};
@@ -57,10 +58,11 @@ export async function readOldTokens(
     }),
     listTokenSecrets(client),
   ]);
+  const asked = { operation, now, planes, machines, change: 'key' } as const;
   if (convergedAt !== undefined) {
     const factsOf = await survey.read(
       client,
-      { operation, now, planes, change: 'key' },
+      asked,
       entries.map(({ group }) => group),
     );
     for (const entry of entries) {
@@ -81,6 +83,7 @@ export async function readOldTokens(
     change: 'key' as const,
     isRenewed: (uid: string): boolean => Number.isFinite(survey.callers.renewedAt.get(uid)),
     ownPod: survey.ownPod,
+    files: survey.filesFor(client, asked),
     now,
     aheadMs,
     changedAt,
@@ -158,10 +161,10 @@ async function listHolders(
   });
 }
 
-/** Whether the containers of a pod that must keep its database have all started since its token was renewed. */
+/** Whether the containers of a pod that may hold data have all started since its token was renewed. */
 function hasNewToken(pod: PodObject, changedAt: number = Infinity, renewedAt: number = Infinity): boolean {
   if (wasRestartedInPlace(pod, 'key', changedAt)) return true;
-  return renewedAt < Infinity && hasDatabaseInEmptyDir(pod) && hasStartedSince(pod, renewedAt + CLOCKS_APART_MS);
+  return renewedAt < Infinity && emptyDirsOf(pod) !== undefined && hasStartedSince(pod, renewedAt + CLOCKS_APART_MS);
 }
 
 function isRunningSince({ status }: PodObject, time: number): boolean {

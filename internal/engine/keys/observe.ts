@@ -10,7 +10,7 @@ import type { MachineObservation, Reading } from '../../rotation/observation.ts'
 import { readCurrentEncryption } from '../../store/current-encryption.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
-import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
+import { type Memory, nodesWithFiles, type Observed, type ObserveInput } from '../observe/observe.ts';
 import { sourceOf } from '../source/bundle.ts';
 import { readingOf } from '../unknown.ts';
 import { surveyOf } from '../workloads/survey.ts';
@@ -61,6 +61,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
             requests: session.restarts,
             survey: surveyOf(session),
             planes: machines,
+            machines: nodesWithFiles(input),
             next:
               base.state.lost?.strays['service-account'] && record.known
                 ? record.value?.keys['service-account']

@@ -42,6 +42,8 @@ export interface KubernetesInput {
   /** The current time on the operation's clock, which ignores jumps of the wall clock. */
   readonly now: number;
   readonly workloads?: WorkloadMemory;
+  /** The nodes on which the pods' files may be read. */
+  readonly withFiles?: readonly MachineRef[] | undefined;
   /** Whether a kubelet lacks its serving certificate. */
   readonly awaitsServingCertificate?: boolean;
   /** The old and the new Kubernetes CA. */
@@ -162,7 +164,7 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
     stalePods: await viaAny(input, (client) =>
       readStaleWorkloads(
         client,
-        { ...query, planes: input.ask },
+        { ...query, planes: input.ask, machines: input.withFiles },
         workloads,
         input.session.restarts,
         surveyOf(input.session),

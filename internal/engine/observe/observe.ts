@@ -11,6 +11,7 @@ import { blockingStrays, describeStrays } from '../../rotation/membership/strays
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { blocksNothing } from '../../rotation/queue.ts';
 import { isServing } from '../../rotation/restart.ts';
+import { keepsData } from '../../rotation/workloads/verdict.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
 import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
@@ -74,6 +75,8 @@ export interface ObserveInput {
   readonly source?: SecretsBundle | undefined;
   /** The endpoints that the user gave in place of the store's. */
   readonly endpoints?: readonly string[] | undefined;
+  /** Whether a restart may follow, so that the pods' files are read. */
+  readonly mayRestart?: boolean;
   /** During a wait, an observation whose readings of the nodes are reused. No action may follow from the result. */
   readonly earlier?: Observation;
 }
@@ -96,6 +99,11 @@ export interface Observed {
   readonly lookAgain: (machine: string) => Promise<MachineObservation | undefined>;
   /** Reads only a machine's processes once more. `undefined` if it has rebooted or cannot be read. */
   readonly lookAtProcesses: (machine: KnownMachine) => Promise<MachineObservation | undefined>;
+}
+
+/** The nodes on which this observation reads the pods' files. Only a restart that keeps data depends on them. */
+export function nodesWithFiles({ mayRestart, operation, memory }: ObserveInput): readonly ListedMachine[] | undefined {
+  return mayRestart && keepsData(operation.spec) ? memory.machines : undefined;
 }
 
 /** Narrows an observation, which by default covers every node and all that the operation's next step needs. */
@@ -163,6 +171,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     aheadMs: Math.max(0, ports.clock.now() - memory.time.now(operation)),
     now: memory.time.now(operation),
     workloads: memory.workloads,
+    withFiles: nodesWithFiles(input),
     earlier: earlier?.kubernetes,
     awaitsServingCertificate: machines.some(({ talos }) => talos.known && talos.value.lacksServingCertificate),
     rootCa: store.material?.kubernetes,

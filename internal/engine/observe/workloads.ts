@@ -90,7 +90,20 @@ export async function readStaleWorkloads(
   const stopped = lastStopped(query.operation, requests);
   return readRollouts(
     client,
-    { policy, now, aheadMs, changedAt, requests, excluded, skipped, stopped, skewMs, operation, ownPod: survey.ownPod },
+    {
+      policy,
+      now,
+      aheadMs,
+      changedAt,
+      requests,
+      excluded,
+      skipped,
+      stopped,
+      skewMs,
+      operation,
+      ownPod: survey.ownPod,
+      files: survey.filesFor(client, query),
+    },
     scan.entries,
   );
 }

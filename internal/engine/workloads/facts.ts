@@ -1,44 +1,20 @@
-import { restartPolicyOf, SKIP_RESTART_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import {
-  controllerOf,
-  type HasRole,
-  type OwnerReference,
-  type PodGroup,
-  parseTime,
-  type WorkloadObject,
-  whyNotRestartable,
-} from '../../../pkg/kube/index.ts';
+import { restartPolicyOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type HasRole, type PodGroup, parseTime } from '../../../pkg/kube/index.ts';
 import { productTraits } from '../../../pkg/kube/products/table.ts';
-import { flagsOf } from '../../../pkg/kube/workloads/pod-traits.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import { oldTokenUseOf, pluginHabitOf } from '../../rotation/keys/old-token-use.ts';
 import { needsStorageReports } from '../../rotation/reboot/reporters.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
-import { isCsiPlugin, procedureOf } from '../../rotation/workloads/steps.ts';
+import { hasAnySkip, isSkippedIn } from '../../rotation/workloads/skip.ts';
+import { isCsiPlugin, procedureOf, procedureWithData } from '../../rotation/workloads/steps.ts';
 import type { TokenHabit } from '../../rotation/workloads/token-habit.ts';
 import type { WorkloadFacts } from '../../rotation/workloads/verdict.ts';
 import type { Callers } from './callers.ts';
+import type { Declared } from './declared.ts';
+import { type Listings, podsWithData } from './held-data.ts';
 import { isOwnPod, type OwnPod } from './own-pod.ts';
 import { ownerText } from './owner.ts';
-
-/** What a Deployment, StatefulSet or DaemonSet adds to the traits of its pods. */
-export interface Declared {
-  readonly isSkipped: boolean;
-  readonly isOnDelete: boolean;
-  readonly manager: OwnerReference | undefined;
-  readonly obstacle: string | undefined;
-}
-
-export function declaredBy(object: WorkloadObject): Declared {
-  const { metadata, spec } = object;
-  return {
-    isSkipped: [metadata, spec.template.metadata].some((each) => flagsOf(each).includes(SKIP_RESTART_ANNOTATION)),
-    isOnDelete: spec.updateStrategy?.type === 'OnDelete',
-    manager: controllerOf(object),
-    obstacle: whyNotRestartable(object),
-  };
-}
 
 /** The cluster-wide lists from which the facts about each workload are taken. */
 export interface Evidence {
@@ -49,6 +25,7 @@ export interface Evidence {
   /** Absent if the roles were not read. */
   readonly hasRole?: HasRole | undefined;
   readonly callers: Callers;
+  readonly listings: Listings;
   readonly ownPod?: OwnPod | undefined;
 }
 
@@ -70,17 +47,15 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
   const declared = evidence.declared.get(owner);
   const manager = pods.owner === 'Other' ? traits[0]?.controller : declared?.manager;
   const signs = signsOf(pods, declared);
-  const { acceptsRollout, isOnDataPath = false, hasOnlyScratch } = productTraits(signs);
+  const { acceptsRollout, isOnDataPath = false } = productTraits(signs);
   const claim = traits
     .flatMap(({ claims }) => claims)
     .find((name) => evidence.deletedClaims.has(`${namespace}/${name}`));
   const loss = claim && `its PersistentVolumeClaim ${claim} is being deleted, and goes when the pod stops`;
   const obstacle = loss ?? declared?.obstacle;
-  const procedure = (loss ? undefined : procedureOf(signs, system !== undefined)) ?? (obstacle && 'fix-first');
-  const isSkipped =
-    declared?.isSkipped ||
-    traits.some(({ flags }) => flags.includes(SKIP_RESTART_ANNOTATION)) ||
-    isSkippedBy(question.operation.spec.skipWorkloads, owner);
+  const usual = (loss ? undefined : procedureOf(signs, system !== undefined)) ?? (obstacle ? 'fix-first' : undefined);
+  const dataPods = podsWithData(pods, declared, evidence.listings);
+  const procedure = dataPods.length > 0 ? procedureWithData(usual) : usual;
   const isSilent =
     (isOnDataPath || isCsiPlugin(procedure)) &&
     traits.every(({ createdAt }) => loggedSince <= Math.max(createdAt + CLOCKS_APART_MS, question.now - SILENCE_MS)) &&
@@ -91,20 +66,25 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
     ...roleOf(pods, question),
     ...(evidence.hasRole && { usesApi: apiUseOf(pods, evidence, question, isSilent && isOnDataPath) }),
     ...tokenFactsOf(pods, evidence, question, { procedure, isLogged: Number.isFinite(loggedSince) }),
-    ...(isSkipped && { isSkipped }),
+    ...skipOf(pods, declared, question),
     ...(manager && !acceptsRollout && { managedBy: `${manager.kind}/${manager.name}` }),
     ...(obstacle && { obstacle }),
-    ...(!hasOnlyScratch && emptyDirOf(pods)),
+    ...(dataPods.length > 0 && { dataPods }),
     ...(procedure && { procedure }),
     ...(isSilent && isCsiPlugin(procedure) && { isSilent }),
     ...(traits.every((each) => isOwnPod(evidence.ownPod, each)) && { isOwnPod: true }),
   };
 }
 
-/** The usual rollout would erase a database, so its owner gets another step. */
-function emptyDirOf({ traits, restartable }: PodGroup): Pick<WorkloadFacts, 'emptyDir' | 'procedure'> {
-  const emptyDir = (['database', 'data'] as const).find((kind) => traits.some((each) => each.emptyDir === kind));
-  return { ...(emptyDir && { emptyDir }), ...(emptyDir === 'database' && restartable && { procedure: 'in-place' }) };
+function skipOf(
+  pods: PodGroup,
+  declared: Declared | undefined,
+  { operation }: Question,
+): Pick<WorkloadFacts, 'isSkipped' | 'hasOtherSkip' | 'podNames'> {
+  const flags = [...new Set([declared?.flags ?? [], ...pods.traits.map((each) => each.flags)])].flat();
+  if (isSkippedIn(operation, flags) || isSkippedBy(operation.spec.skipWorkloads, ownerText(pods)))
+    return { isSkipped: true };
+  return { ...(hasAnySkip(flags) && { hasOtherSkip: true }), ...(!pods.restartable && { podNames: pods.pods }) };
 }
 
 function roleOf({ system, traits }: PodGroup, { operation, change }: Question): Pick<WorkloadFacts, 'system'> {

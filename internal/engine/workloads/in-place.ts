@@ -1,8 +1,9 @@
-import { type PodObject, rolloutState, type WorkloadPod, wantedPods } from '../../../pkg/kube/index.ts';
+import { type PodObject, parseTime, rolloutState, type WorkloadPod, wantedPods } from '../../../pkg/kube/index.ts';
 import {
   isMarkFor,
   REWRITTEN_WITHIN_MS,
   runningContainers,
+  runsOnce,
   type StopMark,
   stopMarkOf,
   unstopped,
@@ -14,8 +15,9 @@ import type { RestartRequest } from './requests.ts';
 import { failedPods, mayHaveStalled, stuckPods, troubleText, whyStalled } from './stalls.ts';
 import { standbysOf } from './standbys.ts';
 import type { EvictionProgress, Subject } from './subject.ts';
+import type { RestartFiles } from './survey.ts';
 
-// A pod that keeps its database in an emptyDir must stay, so Talos stops its containers and the kubelet starts them
+// A pod that holds data in an emptyDir must stay, so Talos stops its containers and the kubelet starts them
 // again. The marks on the pods hold the whole progress. Nothing here ever asks for a rollout or an eviction.
 
 /** What a restart in place is for. */
@@ -25,6 +27,8 @@ export interface InPlace {
   readonly isStale: (uid: string) => boolean;
   /** For a new key: whether that pod's token file has been renewed. */
   readonly isRenewed?: ((uid: string) => boolean) | undefined;
+  /** For a new CA. Without it, the pods' files are taken to be new after the kubelet's longest delay. */
+  readonly files?: Pick<RestartFiles, 'hasCurrentCa' | 'refreshedAt'> | undefined;
   /** Nodes whose pods do not count. */
   readonly excluded?: readonly string[] | undefined;
 }
@@ -40,6 +44,9 @@ interface Pod extends WorkloadPod {
 /** After this many failed attempts at one pod, the workload is left to its owner. */
 const MAX_FAILURES = 3;
 const RETRY_MS = 15_000;
+
+/** A kubelet may sync a pod before it has seen the new ConfigMap, so Ichor asks again after this time. */
+const REFRESH_MS = 5_000;
 
 /** The next step of a restart in place. Without `request`, this process has not taken one. */
 export async function inPlaceStep(
@@ -63,11 +70,15 @@ export async function inPlaceStep(
     const since = Math.max(subject.changedAt, ...pods.map(({ mark }) => mark?.at ?? 0));
     return { restart: { message: 'its leader restarts once its standbys have had time to start', since } };
   }
-  return (
-    (standbys.length > 0 ? undefined : await whyNotNow(subject, how, pods)) ??
-    whyEarly(subject, how) ??
-    stepFor(subject, how, next, pods.filter(({ isReady }) => isReady).length)
-  );
+  const unsteady = standbys.length > 0 ? undefined : await whyNotNow(subject, how, pods);
+  if (unsteady !== undefined) return unsteady;
+  const isWaiting = how.change === 'ca' && !next.mark;
+  const hasCa = isWaiting ? await how.files?.hasCurrentCa(next.object) : undefined;
+  const ready = pods.filter(({ isReady }) => isReady).length;
+  if (hasCa && subject.operationNow >= subject.changedAt)
+    return stepFor(subject, how, next, ready, subject.operationNow);
+  const early = isWaiting && (hasCa === false ? awaitingCa(subject, how, next) : whyEarly(subject));
+  return early || stepFor(subject, how, next, ready, stopMarkOf(next.object)?.caSeenAt);
 }
 
 /** A standby that Ichor has restarted looks unstable for a while, so this gives it the time that it has yet to run. */
@@ -108,13 +119,23 @@ function afterLastStop(
     return evictedAt !== undefined && evictedAt >= last.mark.at
       ? { restart: { message: `its pod ${last.name} is stopping`, since } }
       : undefined;
-  const ready = pods.filter(({ isReady }) => isReady).length;
+  const minReadyMs = (object.spec.minReadySeconds ?? 0) * 1_000;
+  const ready = pods.filter(
+    (pod) => pod.isReady && (minReadyMs === 0 || readySince(pod.object) + minReadyMs <= now),
+  ).length;
   const wanted = Math.min(last.mark.ready, wantedPods(name.kind, object));
   if (ready >= wanted) return undefined;
   const [failed] = mayHaveStalled(since, operationNow) ? failedPods([last], now) : [];
   return failed
     ? { heldBy: troubleText(failed), stalled: 'by-restart' }
     : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
+}
+
+/** A pod without a probe may stay ready through its restart, so the start of its containers counts too. */
+function readySince(pod: PodObject): number {
+  const changed = pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime;
+  const times = [changed, ...runningContainers(pod).map(({ startedAt }) => startedAt)];
+  return Math.max(...times.flatMap((time) => parseTime(time) ?? []));
 }
 
 /** The same rules as before an eviction: the workload must be steady, or its stuck pods must not matter. */
@@ -138,27 +159,48 @@ async function whyNotNow(
   );
 }
 
-/** A container that starts before the kubelet has rewritten `ca.crt` reads the old file. A plan has no change yet. */
-function whyEarly({ changedAt, operationNow }: Subject, { change }: InPlace): EvictionProgress | undefined {
+/** A container that starts before the kubelet has rewritten `ca.crt` reads the old file. */
+function awaitingCa({ changedAt, operationNow }: Subject, { files }: InPlace, { name, uid }: Pod): EvictionProgress {
+  const askedAt = files?.refreshedAt.get(uid) ?? -Infinity;
+  // The pauses grow with the wait, in case the kubelet is down.
+  const isDue = operationNow - askedAt >= Math.max(REFRESH_MS, askedAt - changedAt);
+  const restart = { message: `when its pod ${name} has the new ca.crt`, isEarly: true };
+  return { restart, ...(isDue && { refresh: { name, uid } }) };
+}
+
+/** The same for a file that Ichor cannot read. A plan has no change yet. */
+function whyEarly({ changedAt, operationNow }: Subject): EvictionProgress | undefined {
   const leftMs = changedAt + REWRITTEN_WITHIN_MS - operationNow;
-  if (change !== 'ca' || leftMs <= 0 || leftMs === Infinity) return undefined;
+  if (leftMs <= 0 || leftMs === Infinity) return undefined;
   return {
     restart: { message: `in ${Math.ceil(leftMs / 1_000)} s, when its pods have the new ca.crt`, isEarly: true },
   };
 }
 
-function stepFor({ operationNow }: Subject, { change }: InPlace, pod: Pod, ready: number): EvictionProgress {
+function stepFor(
+  { operationNow }: Subject,
+  { change }: InPlace,
+  pod: Pod,
+  ready: number,
+  caSeenAt: number | undefined,
+): EvictionProgress {
   const { name, uid, node, object } = pod;
   const containers = pod.old.filter((id) => id !== undefined);
   if (node === undefined || containers.length < pod.old.length)
     return leftBecause(`its pod ${name} does not name its containers`);
-  const once = object.spec.containers?.find(({ restartPolicy = 'Always' }) => restartPolicy !== 'Always');
-  if (once !== undefined) return leftBecause(`the kubelet would not start its container ${once.name} again`);
-  const mark = { at: operationNow, change, containers, ready: Math.max(ready, pod.mark?.ready ?? 0) };
+  const once = runsOnce(object);
+  if (once !== undefined) return leftBecause(`the kubelet would not start its container ${once} again`);
+  const mark = {
+    at: operationNow,
+    change,
+    containers,
+    ready: Math.max(ready, pod.mark?.ready ?? 0),
+    ...(caSeenAt && { caSeenAt }),
+  };
   return { evict: { name, uid, inPlace: { node, mark, system: pod.system } } };
 }
 
 function leftBecause(cause: string): EvictionProgress {
-  const text = `its database is in an emptyDir, and ${cause}`;
-  return { heldBy: text, obstacle: text, procedure: 'in-place' };
+  const text = `it holds data in an emptyDir, and ${cause}`;
+  return { heldBy: text, obstacle: text, procedure: 'not-stopped' };
 }

@@ -2,7 +2,8 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isKubeError, type KubeClient, listWorkloadPods, readWorkload, wantedPods } from '../../../pkg/kube/index.ts';
 import { type OperationMoment, wallTime } from '../../rotation/wall-time.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
-import { declaredBy } from './facts.ts';
+import { isSkippedIn } from '../../rotation/workloads/skip.ts';
+import { declaredBy } from './declared.ts';
 import { parseOwner } from './owner.ts';
 import type { RestartRequests } from './requests.ts';
 import { whyStalled } from './stalls.ts';
@@ -33,7 +34,7 @@ export function lastStopped({ spec, status }: TalosOperation, requests: RestartR
 export async function turnAfter(
   client: KubeClient,
   { owner, at }: Stopped,
-  moment: OperationMoment,
+  moment: OperationMoment & { readonly operation?: TalosOperation | undefined },
   isRestarting: boolean,
 ): Promise<Pick<EvictionProgress, 'heldBy' | 'waitsFor'>> {
   const { now } = moment;
@@ -42,7 +43,12 @@ export async function turnAfter(
   const object = await readWorkload(client, name).catch((error: unknown) => {
     if (!isKubeError(error, 'not-found')) throw error;
   });
-  if (object === undefined || wantedPods(name.kind, object) === 0 || declaredBy(object).isSkipped) return {};
+  if (
+    object === undefined ||
+    wantedPods(name.kind, object) === 0 ||
+    isSkippedIn(moment.operation, declaredBy(object).flags)
+  )
+    return {};
   const pods = await listWorkloadPods(client, name, object);
   if (!isRestarting && pods.some(({ isReady }) => isReady)) return {};
   const cause = whyStalled(object, pods, wallTime(moment));

@@ -63,7 +63,7 @@ export async function checkStep(
     return {
       heldBy,
       obstacle: heldBy,
-      procedure: evict?.inPlace ? 'in-place' : strict === 'operated' || controllerOf(object) ? 'operator' : 'budget',
+      procedure: evict?.inPlace ? 'not-stopped' : strict === 'operated' || controllerOf(object) ? 'operator' : 'budget',
     };
   return (
     (await tryStep(subject, evict)) ?? { ...(await outageOf(subject, evict)), ...(isQuotaFull && { isQuotaFull }) }
@@ -89,7 +89,8 @@ async function tryStep(
     return result.kind === 'held' ? { heldBy: `its pod ${evict.name} cannot be evicted: ${result.why}` } : undefined;
   } catch (error) {
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook')) throw error;
-    return refused(`its restart is refused: ${refusalText(error)}`, error.kind === 'webhook');
+    const held = refused(`its restart is refused: ${refusalText(error)}`, error.kind === 'webhook');
+    return evict?.inPlace && held.obstacle ? { ...held, procedure: 'not-stopped' } : held;
   }
 }
 

@@ -9,6 +9,7 @@ import {
   restartWorkload,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
+import { refreshVolumes } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import type { PodToEvict, RestartEffect } from '../../rotation/workloads/model.ts';
 import type { Actor } from '../act/actor.ts';
 import { restartInPlace } from '../act/containers.ts';
@@ -18,9 +19,13 @@ import { isOwnPod, type OwnPod } from './own-pod.ts';
 import { parseOwner } from './owner.ts';
 import { budgetsOfRollout, heldByBudget } from './precautions.ts';
 import type { RestartRequest } from './requests.ts';
+import { surveyOf } from './survey.ts';
 
 /** Performs one step of a restart. A rollout or an eviction needs the workload's PodDisruptionBudgets to allow it. */
-export async function restartOwner(actor: Actor, { owner, evict, replacements, failed }: RestartEffect): Promise<void> {
+export async function restartOwner(
+  actor: Actor,
+  { owner, evict, replacements, refresh, failed }: RestartEffect,
+): Promise<void> {
   const { namespace } = parseOwner(owner);
   if (failed !== undefined) {
     for (const pod of failed) await viaPlanes(actor, (client) => deletePod(client, { ...pod, namespace }));
@@ -29,6 +34,12 @@ export async function restartOwner(actor: Actor, { owner, evict, replacements, f
   const { restarts } = actor.session;
   // Use one timestamp for every API server that is tried, so that a repeated write starts only one rollout.
   const at = actor.time.now(actor.observed.observation.operation);
+  if (refresh !== undefined) {
+    surveyOf(actor.session).files.refreshedAt.set(refresh.uid, at);
+    // Ignore a failure: the kubelet also updates the volumes by itself.
+    await viaPlanes(actor, (client) => refreshVolumes(client, { ...refresh, namespace }, at)).catch(() => undefined);
+    return;
+  }
   const note = (change: Partial<RestartRequest>): void => void Object.assign(restarts.get(owner) ?? {}, change);
   if (replacements !== undefined) {
     note({ isMarked: true });

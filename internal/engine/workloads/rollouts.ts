@@ -18,8 +18,9 @@ import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import { type OperationMoment, wallTime } from '../../rotation/wall-time.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
-import { restartsInPlace } from '../../rotation/workloads/verdict.ts';
-import { declaredBy } from './facts.ts';
+import { isSkippedIn } from '../../rotation/workloads/skip.ts';
+import { keepsData, mayErase, restartsInPlace } from '../../rotation/workloads/verdict.ts';
+import { declaredBy } from './declared.ts';
 import { type InPlace, inPlaceStep } from './in-place.ts';
 import { type Stopped, turnAfter } from './last-stopped.ts';
 import { ownerText, parseOwner } from './owner.ts';
@@ -27,6 +28,7 @@ import { checkStep, heldByBudget } from './precautions.ts';
 import { type ProgressQuery, progressOf, type Rollout } from './progress.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';
 import type { Subject } from './subject.ts';
+import type { RestartFiles } from './survey.ts';
 
 /** A workload that needs a restart, and what was last read about its rollout. */
 export interface Entry {
@@ -44,6 +46,7 @@ export interface RolloutQuery extends ProgressQuery, OperationMoment {
   /** What the pods lack. The default is the new Kubernetes CA. */
   readonly change?: InPlace['change'];
   readonly isRenewed?: InPlace['isRenewed'];
+  readonly files?: RestartFiles | undefined;
   readonly ownPod?: Subject['ownPod'];
   /** The time from which new pods in a namespace get the new CA, or a token of the new service-account key. */
   readonly changedAt: (namespace: string) => number;
@@ -106,14 +109,19 @@ export async function restartsWithoutOutage(client: KubeClient, query: RolloutQu
 /** Lets a workload go down only after the last one is back. A failed application does not hold a system workload. */
 async function inTurn(
   client: KubeClient,
-  { stopped, now, aheadMs }: RolloutQuery,
+  { stopped, now, aheadMs, operation }: RolloutQuery,
   selected: readonly Entry[],
   { owner, system }: StaleWorkload,
   rollout: Rollout,
 ): Promise<Rollout> {
   if (rollout === 'replaced' || !rollout.goesDown || stopped === undefined || stopped.owner === owner) return rollout;
   const other = selected.find(({ workload }) => workload.owner === stopped.owner)?.rollout;
-  const turn = await turnAfter(client, stopped, { now, aheadMs }, other !== 'replaced' && other?.restart !== undefined);
+  const turn = await turnAfter(
+    client,
+    stopped,
+    { now, aheadMs, operation },
+    other !== 'replaced' && other?.restart !== undefined,
+  );
   // Without `goesDown`, the failed workload stays on record.
   return { ...rollout, ...(system !== undefined && turn.heldBy !== undefined ? { goesDown: false } : turn) };
 }
@@ -151,9 +159,9 @@ function requestOf(query: RolloutQuery, { namespace, workload }: Entry): Restart
   return isRestartAfter(at, changedAt(namespace)) && inPlaceFor === change ? request : undefined;
 }
 
-function inPlaceOf({ change = 'ca', isRenewed, excluded }: RolloutQuery, { group }: Entry): InPlace {
+function inPlaceOf({ change = 'ca', isRenewed, excluded, files }: RolloutQuery, { group }: Entry): InPlace {
   const stale = new Set(group?.traits.map(({ uid }) => uid));
-  return { change, isRenewed, excluded, isStale: (uid) => stale.has(uid) };
+  return { change, isRenewed, excluded, files, isStale: (uid) => stale.has(uid) };
 }
 
 function inRestartOrder(entries: Entry[]): Entry[] {
@@ -190,8 +198,8 @@ async function readRollout(
   }
   const isRestarting = request !== undefined || isRestartAfter(restartAskedAt(object), query.changedAt(name.namespace));
   if (entry.workload.pods === 0 && !isRestarting) return 'replaced';
-  const { obstacle, isSkipped } = declaredBy(object);
-  if (isSkipped) return { isSkipped, heldBy: 'it is skipped' };
+  const { obstacle, flags, isGivenUp } = declaredBy(object);
+  if (isSkippedIn(query.operation, flags)) return { isSkipped: true, heldBy: 'it is skipped' };
   if (obstacle !== undefined) return { obstacle, heldBy: obstacle };
   const { now, leavesUnready, operation, ownPod } = query;
   const subject = {
@@ -206,13 +214,24 @@ async function readRollout(
     ownPod,
     changedAt: query.changedAt(name.namespace),
   };
+  const checked = async (progress: Rollout, asked?: RestartRequest): Promise<Rollout> =>
+    progress === 'replaced' && asked === undefined
+      ? progress
+      : withChecks(progress, await coveringBudgets(client, name.namespace, object), subject, asked);
   // A restart that has begun ends in the same way, even if the policy has changed.
-  const isInPlace = isRestarting ? request?.inPlaceFor : operation && restartsInPlace(operation.spec, entry.workload);
-  const progress = isInPlace
-    ? await inPlaceStep(subject, inPlaceOf(query, entry), request)
-    : await progressOf(subject, query, request);
-  if (progress === 'replaced' && request === undefined) return progress;
-  return withChecks(progress, await coveringBudgets(client, name.namespace, object), subject, request);
+  const isInPlace = isRestarting ? request?.inPlaceFor : await beginsInPlace(query, entry);
+  if (!isInPlace) return checked(await progressOf(subject, query, request), request);
+  const inPlace = await checked(await inPlaceStep(subject, inPlaceOf(query, entry), request), request);
+  if (inPlace === 'replaced' || !mayErase(inPlace, entry.workload, isGivenUp)) return inPlace;
+  return checked(await progressOf(subject, query, undefined));
+}
+
+/** A volume that was empty when the stage began may hold data by the workload's turn, so it is listed again. */
+async function beginsInPlace({ operation, files }: RolloutQuery, entry: Entry): Promise<boolean> {
+  if (operation === undefined || !keepsData(operation.spec)) return false;
+  if (files && entry.group?.traits.some(({ emptyDirs }) => emptyDirs))
+    entry.workload = { ...entry.workload, ...(await files.listAgain(entry.group)) };
+  return restartsInPlace(operation.spec, entry.workload);
 }
 
 /** Checks the next step, if one is due. First waits for a budget whose status may be lagging behind the new pods. */

@@ -24,13 +24,15 @@ import { hasFailed, type WorkloadState } from '../../rotation/outcomes/outcome.t
 import { countBefore, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
 import { type PodSecret, switchOf } from '../../rotation/outcomes/switches.ts';
 import { isUnlistedUnverified } from '../../rotation/outcomes/unverified.ts';
+import { storedPods } from '../../rotation/workloads/data.ts';
 import { whyLeft } from '../../rotation/workloads/left.ts';
 import { recordsOf } from '../../rotation/workloads/records.ts';
+import { hasAnySkip, isSkippedIn } from '../../rotation/workloads/skip.ts';
 import { isStorage } from '../../rotation/workloads/steps.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
 import { Callers } from './callers.ts';
+import { declaredBy } from './declared.ts';
 import { type PlacedPod, wasDisplaced } from './displaced.ts';
-import { declaredBy } from './facts.ts';
 import { stuckPods } from './stalls.ts';
 import { Survey } from './survey.ts';
 
@@ -94,7 +96,8 @@ export async function readWorkloadStates(client: KubeClient, query: StateQuery):
     );
     if (pods !== undefined) return [{ ...state, shortfall, repairMs: repairMsOf(state.record, pods, query.now) }];
     if (shortfall === undefined) return [];
-    const { hasSkipAnnotation, isUpdating } = await readPodless(client, owner, query.now);
+    const { flags, isUpdating } = await readPodless(client, owner, query.now);
+    const hasSkipAnnotation = isSkippedIn(operation, flags) || (wasDismissed(state.record) && hasAnySkip(flags));
     return [{ ...state, shortfall: { ...shortfall, ...(isUpdating && { startedAt: query.now }) }, hasSkipAnnotation }];
   });
   return (await Promise.all(read)).flat();
@@ -171,6 +174,7 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
   const leftBecause = whyLeft(spec, facts);
   const left = oldPods.length > 0 && {
     procedure: facts.procedure,
+    ...storedPods(facts.dataPods),
     ...(leftBecause && { leftBecause }),
     ...(leftBecause && !recorded && isUnlistedUnverified(operation, facts.owner) && { isUnverified: true }),
   };
@@ -183,14 +187,21 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
       ...left,
       ...(readyBefore && { apiVersion }),
       ...recorded,
+      ...(recorded?.dataPods &&
+        storedPods(facts.dataPods?.filter(({ name }) => pods.some((pod) => pod.name === name && pod.isOld)))),
       ...(readyBefore !== undefined && { readyBefore }),
     },
     oldPods,
     isNetworking: facts.system === 'network' && Boolean(isKnownOld),
     copiesCredentials: copiesCredentials(group),
-    hasSkipAnnotation: facts.isSkipped === true,
+    hasSkipAnnotation: facts.isSkipped === true || (facts.hasOtherSkip === true && wasDismissed(recorded)),
     isLeak: spec.rotation?.compromised === true,
   };
+}
+
+/** A later rotation's skip replaces the annotation that dismissed an alarm, and must not raise that alarm again. */
+function wasDismissed(record: WorkloadRecord | undefined): boolean {
+  return record !== undefined && hasFailed(record) && !record.isFailing;
 }
 
 /** Whether a workload was found to use the API earlier, by a log that may be gone now. */
@@ -246,11 +257,11 @@ async function readPodless(
   client: KubeClient,
   owner: string,
   now: number,
-): Promise<{ hasSkipAnnotation: boolean; isUpdating: boolean }> {
+): Promise<{ flags: readonly string[]; isUpdating: boolean }> {
   const name = restartableOwner(owner);
-  if (name === undefined) return { hasSkipAnnotation: false, isUpdating: false };
+  if (name === undefined) return { flags: [], isUpdating: false };
   const workload = await readWorkload(client, name);
   const pods = await listWorkloadPods(client, name, workload);
   const isUpdating = pods.length > stuckPods(pods, now).length;
-  return { hasSkipAnnotation: declaredBy(workload).isSkipped, isUpdating };
+  return { flags: declaredBy(workload).flags, isUpdating };
 }

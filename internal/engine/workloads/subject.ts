@@ -14,6 +14,7 @@ export type EvictionProgress = Pick<
   | 'budgets'
   | 'evict'
   | 'replacements'
+  | 'refresh'
   | 'obstacle'
   | 'procedure'
   | 'isSkipped'

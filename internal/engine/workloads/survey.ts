@@ -6,16 +6,19 @@ import {
   listDeletedClaims,
   listWorkloads,
   type PodGroup,
+  type PodObject,
   readRoleHolders,
 } from '../../../pkg/kube/index.ts';
 import type { Coverage } from '../../rotation/clients/model.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
-import type { WorkloadFacts } from '../../rotation/workloads/verdict.ts';
+import { keepsData, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
 import { createActivityReader } from '../clients/reader.ts';
 import type { MachineRef, Session } from '../session.ts';
 import { Callers } from './callers.ts';
-import { declaredBy, type Evidence, factsOf, type Question } from './facts.ts';
+import { declaredBy } from './declared.ts';
+import { type Evidence, factsOf, type Question } from './facts.ts';
 import { ownerText, parseOwner } from './owner.ts';
+import { LISTING_FRESH_MS, PodFiles } from './pod-files.ts';
 
 /** How long the lists are used. A workload is read again just before its restart, so an old list restarts nothing. */
 const FRESH_MS = 60_000;
@@ -32,6 +35,16 @@ type Plane = MachineRef & { readonly role: 'controlplane' };
 export interface SurveyQuery extends Question {
   /** The control planes whose audit logs are read. */
   readonly planes?: readonly MachineRef[] | undefined;
+  /** The nodes on which emptyDirs are listed. Without them, a pod that may hold data is taken to. */
+  readonly machines?: readonly MachineRef[] | undefined;
+}
+
+/** What a restart needs from the volumes of a workload's pods. */
+export interface RestartFiles {
+  /** The facts that depend on the files, as they are now. */
+  listAgain(pods: PodGroup): Promise<Pick<WorkloadFacts, 'dataPods' | 'procedure'>>;
+  hasCurrentCa(pod: PodObject): Promise<boolean | undefined>;
+  readonly refreshedAt: ReadonlyMap<string, number>;
 }
 
 /** Gathers the facts about workloads with a few lists, however many workloads there are. */
@@ -44,6 +57,7 @@ export class Survey {
   /** Set while another reader adds the requests to `callers`. It resolves once that one has read these logs. */
   sharedLogs: ((planes: readonly Plane[]) => Promise<readonly Coverage[] | undefined>) | undefined;
   readonly ownPod: Surveyed['ownPod'];
+  readonly files: PodFiles;
   readonly #session: Surveyed | undefined;
   #logs: Promise<void> | undefined;
   #last: { readonly evidence: Evidence; readonly parts: readonly string[]; usedSince?: number } | undefined;
@@ -51,6 +65,7 @@ export class Survey {
   constructor(session?: Surveyed) {
     this.#session = session;
     this.ownPod = session?.ownPod;
+    this.files = new PodFiles(session);
   }
 
   /** Makes the next reading fetch its lists again. */
@@ -73,7 +88,41 @@ export class Survey {
       await this.#logs;
     }
     const evidence = await this.#evidence(client, groups, needsRoles, query.now);
-    return (pods) => factsOf(pods, evidence, query, this.callers.completeSince(query.planes));
+    const factsAbout = (pods: PodGroup): WorkloadFacts =>
+      factsOf(pods, evidence, query, this.callers.completeSince(query.planes));
+    const affected = groups
+      .filter(({ traits }) => query.machines && traits.some(({ emptyDirs }) => emptyDirs))
+      .filter((pods) => {
+        const { verdict } = verdictOf(operation.spec, factsAbout(pods));
+        return verdict === 'restart' || (verdict === 'yours' && keepsData(operation.spec));
+      });
+    await Promise.all(affected.map((pods) => this.#listFiles(pods, evidence, query, Infinity)));
+    return factsAbout;
+  }
+
+  /** What a restart reads of the pods' files. `undefined` if the query does not allow that. */
+  filesFor(client: KubeClient, query: SurveyQuery): RestartFiles | undefined {
+    const { machines, now } = query;
+    const evidence = this.#last?.evidence;
+    if (machines === undefined || evidence === undefined) return undefined;
+    return {
+      listAgain: async (pods) => {
+        await this.#listFiles(pods, evidence, query, LISTING_FRESH_MS);
+        const { dataPods, procedure } = factsOf(pods, evidence, query, this.callers.completeSince(query.planes));
+        return { dataPods, procedure };
+      },
+      hasCurrentCa: (pod) => this.files.hasCurrentCa(client, pod, { machines, now }),
+      refreshedAt: this.files.refreshedAt,
+    };
+  }
+
+  async #listFiles(
+    pods: PodGroup,
+    { declared }: Evidence,
+    { machines, now }: SurveyQuery,
+    maxAgeMs: number,
+  ): Promise<void> {
+    if (machines !== undefined) await this.files.list(pods, declared.get(ownerText(pods)), { machines, now }, maxAgeMs);
   }
 
   /** Takes a finished reading of the logs, whose requests are in `callers`, in place of the survey's own. */
@@ -115,6 +164,7 @@ export class Survey {
       deletedClaims: new Set(claims),
       hasRole,
       callers: this.callers,
+      listings: this.files.listings,
       ownPod: this.ownPod,
     };
     this.#last = { evidence, parts };

@@ -77,7 +77,11 @@ it.each([
     [db('u2 R1', { policy: 'OrderedReady' })],
     /will block.*db-0 is not ready/,
   ],
-  ['data in an emptyDir', [db('R1 R2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } })], /emptyDir.*db-0/],
+  [
+    'data in an emptyDir',
+    [db('R1 R2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } })],
+    /erases the data .*db-0 \(emptyDir data\)/,
+  ],
 ])('a rotation plan warns of %s', async (_what, parts, text) => {
   expect(await warned(parts)).toMatch(text);
 });

@@ -3,6 +3,7 @@ import { examinePods } from '../../../pkg/kube/nodes/drain-workloads.ts';
 import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import { podsOnNodes } from '../../../pkg/kube/workloads/pods.ts';
 import { viaAny } from '../../engine/observe/kubernetes.ts';
+import { readLosses } from '../../engine/workloads/reboot-losses.ts';
 import { readStorageReports } from '../../engine/workloads/reporters.ts';
 import type { DrainedPod } from '../../rotation/drain/model.ts';
 import { movesMs } from '../../rotation/drain/moves.ts';
@@ -14,7 +15,8 @@ import { wayOf } from '../../rotation/drain/ways.ts';
 import { isExpendable, lostText } from '../../rotation/drain/workloads.ts';
 import { someNames } from '../../rotation/names.ts';
 import { blocking as blocks, type Draft, type Note, notes } from '../../rotation/notes.ts';
-import type { Observation } from '../../rotation/observation.ts';
+import type { Observation, Reading } from '../../rotation/observation.ts';
+import { type Loss, lossesText } from '../../rotation/reboot/losses.ts';
 import type { StorageReading } from '../../rotation/reboot/model.ts';
 import { cutOffText } from '../../rotation/reboot/storage.ts';
 import { workloadNames } from '../../rotation/workloads/names.ts';
@@ -79,7 +81,10 @@ export async function drainWarningsOf(
       drainMs: 0,
     };
   const risks = podRisksOf(listed.value);
-  const pods = await viaAny(servers, (client) => examinePods(client, listed.value, options));
+  const [pods, losses] = await Promise.all([
+    viaAny(servers, (client) => examinePods(client, listed.value, options)),
+    viaAny(servers, (client) => readLosses(session, client, listed.value, { machines, now })),
+  ]);
   const systems = storage?.known ? storage.value : [];
   const faults = systems.flatMap((system) => system.faults.flatMap(({ text, isMuted }) => (isMuted ? [] : text)));
   // Without a drain, every pod is down until its node is back.
@@ -96,7 +101,8 @@ export async function drainWarningsOf(
   );
   const all = [
     ...warnings,
-    ...(drainsNodes(observation) ? [...evictionNotes(risks, stakes), ...stopNotes(observation, stakes)] : []),
+    ...erasureNotes(losses, risks),
+    ...(drainsNodes(observation) ? [...evictionNotes(stakes), ...stopNotes(observation, stakes)] : []),
     ...storageNotes(observation, risks, systems),
     ...outageNotes(observation, stakes, spared),
   ];
@@ -231,8 +237,17 @@ function budgetsOf(pods: readonly DrainedPod[]): string[] {
   return [...new Set(pods.flatMap((pod) => pod.budgets.map(({ name }) => name + lastCopiesText(pod))))];
 }
 
-function evictionNotes(risks: PodRisks, { pods, blocking }: Stakes): Note[] {
-  const { barePods, emptyDirPods } = risks;
+function erasureNotes(losses: Reading<readonly Loss[]>, { barePods }: PodRisks): Note[] {
+  const holding = losses.known ? losses.value.filter(({ volumes }) => volumes.length > 0) : [];
+  return notes(
+    'risk',
+    barePods.length > 0 && `A reboot deletes these pods, and no controller recreates them: ${barePods.join(', ')}.`,
+    holding.length > 0 && `A reboot erases the data of these pods: ${lossesText(holding)}.`,
+    !losses.known && `Ichor could not check which pods hold data that a reboot erases: ${losses.message}`,
+  );
+}
+
+function evictionNotes({ pods, blocking }: Stakes): Note[] {
   const { impossible = [], operated = [] } = Object.groupBy(pods, ({ budget }) => budget ?? 'none');
   const refused = operated.filter(({ refusal }) => refusal !== undefined);
   const [impossibleBudgets, operatedBudgets] = [budgetsOf(impossible), budgetsOf(refused)];
@@ -256,8 +271,6 @@ function evictionNotes(risks: PodRisks, { pods, blocking }: Stakes): Note[] {
   return [
     ...notes(
       'risk',
-      barePods.length > 0 && `Draining deletes these pods, and no controller recreates them: ${barePods.join(', ')}.`,
-      emptyDirPods.length > 0 && `Draining deletes the emptyDir data of these pods: ${emptyDirPods.join(', ')}.`,
       impossibleBudgets.length > 0 && hopeless,
       sick.length > 0 &&
         blocks(

@@ -22,9 +22,10 @@ import { blocking, ifRebooted, notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { copyNotes, type SecretCopies } from '../../rotation/owner-steps/copies.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
+import { rebootedNodes } from '../../rotation/reboot/losses.ts';
 import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
 import { sourceNotes } from '../../rotation/source/plan.ts';
-import { keyContextOf } from '../../rotation/tracks.ts';
+import { contextOf, keyContextOf } from '../../rotation/tracks.ts';
 import { plannedRestarts, totalOf } from '../../rotation/workloads/estimate.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { plannedHold } from '../../rotation/workloads/switch-hold.ts';
@@ -246,7 +247,14 @@ async function findingsFor(
   const stale = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
   const { workloads: surveyed, notes: restarts } =
     listed.length > 0
-      ? await planWorkloads(view, observation, plan.targets, stale, dependents.groups)
+      ? await planWorkloads(
+          view,
+          observation,
+          plan.targets,
+          stale,
+          dependents.groups,
+          rebootedNodes(contextOf(observation, settings)).possible,
+        )
       : { workloads: [], notes: [] };
   const { workloads, notes: holds } = plannedHold(operation, plan.ca?.publishesRootCaBundle === true, surveyed);
   const rounds = plannedRestarts(operation.spec, settings, plan, workloads);

@@ -1,4 +1,4 @@
-import { type RestartPolicy, restartPolicyOf, type TalosOperation, type Target } from '../../../api/v1alpha1/index.ts';
+import { type RestartPolicy, restartPolicyOf, type Target } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import {
   type CoveringBudget,
@@ -19,24 +19,26 @@ import type { Subject } from '../../engine/workloads/subject.ts';
 import { Survey, surveyOf } from '../../engine/workloads/survey.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
+import type { Observation } from '../../rotation/observation.ts';
 import { reporterWarning } from '../../rotation/reboot/reporters.ts';
 import { isRestartedBy } from '../../rotation/workloads/model.ts';
 import { type PlannedWorkload, restartNotes } from '../../rotation/workloads/plan.ts';
-import { isUnaffected, restartsInPlace, verdictOf } from '../../rotation/workloads/verdict.ts';
+import { isUnaffected, mayErase, restartsInPlace, verdictOf } from '../../rotation/workloads/verdict.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 const CHECKS_AT_ONCE = 8;
 
 /**
  * Adds the facts for each workload's verdict, and says what the plan makes of them. `groups` are pods that the plan has
- * listed already.
+ * listed already, and `rebooted` the nodes that may reboot.
  */
 export async function planWorkloads(
   view: Pick<ClusterView, 'session' | 'controlPlanes'>,
-  { operation, now }: { readonly operation: TalosOperation; readonly now: number },
+  { operation, now, machines }: Pick<Observation, 'operation' | 'now' | 'machines'>,
   targets: readonly Target[],
   stale: readonly PlannedWorkload[],
   groups: readonly PodGroup[] = [],
+  rebooted: readonly string[] = [],
 ): Promise<{ workloads: readonly PlannedWorkload[]; notes: Note[] }> {
   const { spec } = operation;
   const changesRootCa = targets.includes('kubernetes');
@@ -50,8 +52,10 @@ export async function planWorkloads(
   try {
     const planes = await view.controlPlanes();
     const workloads = await view.session.anyKube(planes, async (client) => {
-      const all = groups.length === stale.length ? groups : await groupPodOwners(client, {}, () => true);
-      const factsOf = await survey.read(client, { operation: surveyed, now, planes, change }, all);
+      const listed = groups.length === stale.length ? groups : await groupPodOwners(client, {}, () => true);
+      const owners = new Set(stale.map(({ owner }) => owner));
+      const all = listed.filter((group) => owners.has(ownerText(group)));
+      const factsOf = await survey.read(client, { operation: surveyed, now, planes, change, machines }, all);
       // A survey without a session skips the logs. The roles alone decide no verdict, but bound what `Needed` saves.
       const sparingOf =
         spec.rotation?.compromised && restartPolicyOf(spec) === 'Rolling'
@@ -78,7 +82,7 @@ export async function planWorkloads(
       workloads,
       notes: [
         ...notes('risk', reporterWarning(operation, workloads)),
-        ...restartNotes(spec, changesRootCa, workloads),
+        ...restartNotes(spec, changesRootCa, workloads, rebooted),
         ...notes('check', unread),
       ],
     };
@@ -144,10 +148,15 @@ async function inspect(
     changedAt: Number.POSITIVE_INFINITY,
   };
   const spec = operation?.spec ?? { restartWorkloads: policy };
-  const kept = new Set(workloads.filter((each) => restartsInPlace(spec, each)).map(({ owner }) => owner));
+  const kept = new Map(workloads.filter((each) => restartsInPlace(spec, each)).map((each) => [each.owner, each]));
   const inTurn = createLimiter(CHECKS_AT_ONCE);
   const checks = found.map(({ owner, name, object, budgets }) =>
-    inTurn(async () => [owner, await findingsOf({ ...shared, name, object }, budgets, kept.has(owner))] as const),
+    inTurn(async () => {
+      const [subject, holder] = [{ ...shared, name, object }, kept.get(owner)];
+      const first = await findingsOf(subject, budgets, holder !== undefined);
+      const isDataErased = holder !== undefined && mayErase(first, holder);
+      return [owner, isDataErased ? { ...(await findingsOf(subject, budgets, false)), isDataErased } : first] as const;
+    }),
   );
   const byOwner = new Map(await Promise.all(checks));
   return workloads.map((each) => ({ ...each, ...byOwner.get(each.owner) }));

@@ -4,6 +4,7 @@ import { whyLeft } from '../workloads/left.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
 import { isSkippedBy, workloadNames } from '../workloads/names.ts';
 import { isCsiPlugin } from '../workloads/steps.ts';
+import { mayBeAwaited } from '../workloads/verdict.ts';
 import { awaitedHolders } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
@@ -25,7 +26,7 @@ export function plannedTokenWait(
     .filter((each) => {
       const rereads = isCsiPlugin(each.procedure) && !each.oldTokenUse?.isKept;
       if (isNeeded && (rereads || isSkippedBy(operation.spec.skipWorkloads, each.owner))) return false;
-      return !each.isOwnPod && whyLeft(operation.spec, each) !== undefined;
+      return mayBeAwaited(operation.spec, each) && whyLeft(operation.spec, each) !== undefined;
     });
   const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   const names = workloadNames(staying.map(({ owner }) => owner));

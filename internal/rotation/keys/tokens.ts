@@ -8,7 +8,7 @@ import { whyLeft } from '../workloads/left.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
 import { isSkippedBy } from '../workloads/names.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
-import { isCoveredBy, restartsApplications, verdictOf } from '../workloads/verdict.ts';
+import { isCoveredBy, mayBeAwaited, restartsApplications, verdictOf } from '../workloads/verdict.ts';
 import {
   awaitedHolders,
   blockOnBroken,
@@ -115,7 +115,7 @@ function beforeUndecided(context: KeyContext, all: readonly TokenHolder[]): read
 function mountedTokensGone(context: KeyContext, all: readonly TokenHolder[]): Decision | undefined {
   const { observation, shared, status } = context;
   const { spec } = observation.operation;
-  const users = all.filter((each) => !each.isOwnPod && verdictOf(spec, each).verdict !== 'unaffected');
+  const users = all.filter((each) => mayBeAwaited(spec, each));
   const cachedMs = users.some(({ isRenewed }) => isRenewed) ? cachedForMs(context) : 0;
   if (cachedMs > 0) return waitMore(cachedMs, 'for running clients to reread their renewed tokens');
   const holders = users.filter(({ isRenewed, owner }) => !(isRenewed && isSkippedBy(spec.skipWorkloads, owner)));

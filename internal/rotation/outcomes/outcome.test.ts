@@ -29,7 +29,9 @@ function judge(requests: object[] | undefined, { now = 400, log = {}, pods = [{}
   return outcomeOf({ record: LEFT, oldPods, ...state }, moment);
 }
 
-const rowOf = (record) => outcomesOf({ metadata: {}, status: { caRotation: { workloads: [record] } } }).items[0];
+const certificates = [{ name: 'kubernetes', new: 'ab'.repeat(32) }];
+const rowOf = (record) =>
+  outcomesOf({ metadata: { uid: 'u' }, status: { caRotation: { certificates, workloads: [record] } } }).items[0];
 
 const STEADY = every(9, -880, 50);
 const AROUND_REBOOT = STEADY.filter(({ at }) => at < -300 || at > -100);
@@ -252,10 +254,10 @@ describe('a workload with a pod from before the change', () => {
     expect(judge([{ at: 390 }], { pods, record: judge(STEADY, { pods }) }).outcome).toBe('Unknown');
   });
 
-  it('is dismissed by a new skip annotation, whose other effect the advice names', () => {
+  it('is dismissed by a new skip annotation, which the advice limits to this rotation', () => {
     const record = judge(STEADY);
 
-    expect(rowOf(record).dismissal).toMatch(/later rotations.* annotate statefulset\/app .*--field-manager=flux/);
+    expect(rowOf(record).dismissal).toMatch(/annotate statefulset\/app \S+=for-abababababab .*--field-manager=flux/);
     expect(rowOf({ ...record, owner: 'db/Other/Cluster/pg' }).dismissal).toContain('annotate its pods');
     expect(rowOf(judge(STEADY, { record, hasSkipAnnotation: true }))).toMatchObject({
       isFailing: false,

@@ -65,7 +65,7 @@ const MINUTE_MS = 60_000;
 /** The outcome of a workload. Once it has worked, it is not judged again. */
 export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord {
   const { record, oldPods, hasSkipAnnotation } = state;
-  const { owner, action, leftBecause, procedure, readyBefore, apiVersion } = record;
+  const { owner, action, leftBecause, procedure, dataPods, readyBefore, apiVersion } = record;
   const known = record.silentPrograms ?? record.silentPods?.map((pod) => ({ pod, isCutOff: true }));
   const silences = oldPods.flatMap((pod) => silencesOf(pod, known, moment.log)).sort((a, b) => rank(a) - rank(b));
   const hasHabits = known !== undefined || oldPods.every((pod) => showsHabits(moment.log, pod));
@@ -75,7 +75,13 @@ export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord 
       : withReadiness(byRequests(state, silences, hasHabits, moment), state, moment);
   const works = judgement.outcome === 'Working';
   const hasOldCa = (!works || state.isLeak) && oldPods.some(({ secret }) => secret === 'ca');
-  const judged = { owner, action, ...judgement, ...present({ leftBecause, procedure, hasOldCa }) };
+  const judged = {
+    owner,
+    action,
+    ...judgement,
+    ...present({ leftBecause, procedure, hasOldCa }),
+    ...((!works || hasOldCa) && present({ dataPods })),
+  };
   if (works) return judged;
   // An annotation that kept Ichor from restarting the workload says nothing about the harm that followed.
   const wasSkipped = hasSkipAnnotation && (record.outcome === undefined ? action !== 'Restarted' : record.wasSkipped);

@@ -1,28 +1,28 @@
 import {
   type CaRotationStatus,
-  SKIP_RESTART_ANNOTATION,
   WORKLOAD_OUTCOMES,
   type WorkloadOutcome,
   type WorkloadOutcomes,
   type WorkloadRecord,
   type WorkloadRow,
 } from '../../../api/v1alpha1/index.ts';
-import { type Step, skipCommand, stepOf } from '../workloads/steps.ts';
+import { type Scope, skipAnnotation, skipCommand } from '../workloads/skip.ts';
+import { type Step, stepOf } from '../workloads/steps.ts';
 import { hasFailed } from './outcome.ts';
 
 /** The part of an operation that holds its outcomes. */
-interface Judged {
+type Judged = Scope & {
   readonly metadata: { readonly name: string };
   readonly status: { readonly caRotation: Pick<CaRotationStatus, 'workloads'> };
-}
+};
 
 /**
  * The outcomes of these operations' workloads, as of the last assessment. `undefined` if there are none, as before an
  * operation is complete. A workload of several operations gets its worst outcome, or else that of the first.
  */
 export function outcomesOf(...operations: readonly Judged[]): WorkloadOutcomes | undefined {
-  const records = operations.flatMap(({ metadata, status }) =>
-    (status.caRotation.workloads ?? []).map((each) => ({ ...each, operation: metadata.name })),
+  const records = operations.flatMap((judged) =>
+    (judged.status.caRotation.workloads ?? []).map((each) => ({ ...each, judged })),
   );
   const rows = worstFirst(records).flatMap(rowOf);
   const items = [...Map.groupBy(rows, ({ owner }) => owner).values()].flatMap((group) => group.slice(0, 1));
@@ -48,12 +48,12 @@ export function worstFirst<T extends WorkloadRecord>(records: readonly T[]): T[]
   return records.toSorted((a, b) => rank(a) - rank(b) || urgency(a) - urgency(b));
 }
 
-function rowOf(record: WorkloadRecord & { readonly operation: string }): WorkloadRow[] {
-  const { owner, action, leftBecause, outcome, reason = '', isFailing = false, operation } = record;
+function rowOf(record: WorkloadRecord & { readonly judged: Judged }): WorkloadRow[] {
+  const { owner, action, leftBecause, outcome, reason = '', isFailing = false, judged } = record;
   if (outcome === undefined) return [];
   const { command, note } = stepFor(record);
   const isUnverified = record.isUnverified && !isFailing && !record.isPending;
-  const dismissal = (isFailing || isUnverified) && dismissalOf(record);
+  const dismissal = (isFailing || isUnverified) && dismissalOf(record, skipAnnotation(judged));
   const optional = {
     ...(leftBecause && { leftBecause }),
     ...(command && { command }),
@@ -63,15 +63,15 @@ function rowOf(record: WorkloadRecord & { readonly operation: string }): Workloa
     ...(isUnverified && { isUnverified }),
     ...(hasFailed(record) && !isFailing && { isDismissed: true }),
   };
-  return [{ owner, action, outcome, reason, isFailing, ...optional, operation }];
+  return [{ owner, action, outcome, reason, isFailing, ...optional, operation: judged.metadata.name }];
 }
 
 /** An annotation that was there during the rotation dismisses nothing, so it is not advised again. */
-function dismissalOf({ owner, wasSkipped }: WorkloadRecord): string | undefined {
+function dismissalOf({ owner, wasSkipped }: WorkloadRecord, annotation: string): string | undefined {
   if (wasSkipped) return undefined;
-  const lead = 'To dismiss the alarm, and skip its restart in later rotations too,';
-  const command = skipCommand(owner);
-  return command ? `${lead} run ${command}` : `${lead} annotate its pods with ${SKIP_RESTART_ANNOTATION}=true`;
+  const lead = 'To dismiss the alarm for this rotation,';
+  const command = skipCommand({ owner }, annotation);
+  return command ? `${lead} run ${command}` : `${lead} annotate its pods with ${annotation}`;
 }
 
 function stepFor(record: WorkloadRecord): Step {

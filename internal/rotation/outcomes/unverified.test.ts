@@ -31,7 +31,7 @@ describe('a workload that has not called the API in the day since the rotation',
   it('stays unverified, and the status names it and the ways out', () => {
     const text = unverifiedText(outcomesOf(done(judge(judge(marked)))));
 
-    expect(text).toMatch(/shop\/db.* restarts or is seen .*skip-restart=true/);
+    expect(text).toMatch(/shop\/db.* restarts or is seen .*skip-restart=for-[0-9a-f]{12} /);
   });
 
   it('is reread, but holds up no canary', () => {

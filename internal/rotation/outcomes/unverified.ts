@@ -1,9 +1,4 @@
-import {
-  restartPolicyOf,
-  SKIP_RESTART_ANNOTATION,
-  type TalosOperation,
-  type WorkloadOutcomes,
-} from '../../../api/v1alpha1/index.ts';
+import { restartPolicyOf, type TalosOperation, type WorkloadOutcomes } from '../../../api/v1alpha1/index.ts';
 import type { StatusPatch } from '../decision.ts';
 import { wasLeft } from '../workloads/left.ts';
 import { isSkippedBy, workloadNames } from '../workloads/names.ts';
@@ -32,12 +27,13 @@ export function isUnlistedUnverified({ spec, status: { caRotation } }: TalosOper
   return isMarked && total > owners.length && !isSkippedBy(spec.skipWorkloads, owner);
 }
 
-/** Names the unverified workloads and the ways out, in two or three sentences. `undefined` if there are none. */
+/** Names the unverified workloads and the ways out, with the command for the first. `undefined` if there are none. */
 export function unverifiedText({ items }: Pick<WorkloadOutcomes, 'items'>): string | undefined {
   const rows = items.filter(({ isUnverified }) => isUnverified);
   if (rows.length === 0) return undefined;
   const again = rows.some(({ dismissal }) => dismissal === undefined)
-    ? ' If it has that annotation already, remove it, run the status, and add it again.'
+    ? ' If it has that annotation already, remove it, run the status, and add it again with the same value.'
     : '';
-  return `Unverified: ${workloadNames(rows.map(({ owner }) => owner))}. The check does not pass until each restarts or is seen to call the API, or you annotate it with ${SKIP_RESTART_ANNOTATION}=true.${again}`;
+  const [first = ''] = rows.flatMap(({ dismissal }) => dismissal ?? []);
+  return `Unverified: ${workloadNames(rows.map(({ owner }) => owner))}. The check does not pass until each restarts or is seen to call the API, or you give it the skip annotation.${again} ${first}`.trimEnd();
 }

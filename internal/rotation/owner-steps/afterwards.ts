@@ -8,7 +8,7 @@ import { leakedTargets } from '../leaks.ts';
 import { matchesNeither } from '../source/plan.ts';
 import { hasHandoff } from './before-switch.ts';
 import { copyStep } from './copies.ts';
-import { type OwnerStep, releasedSteps, workloadSteps } from './step.ts';
+import { type OwnerStep, workloadSteps } from './step.ts';
 
 /** Where a completed rotation to a source bundle has left the cluster. */
 export interface SourceOutcome {
@@ -65,7 +65,6 @@ export function stepsAfterwards(operation: TalosOperation, facts: ClosingFacts):
   return [
     ...accessSteps(operation, facts),
     ...workloadSteps(operation),
-    ...releasedSteps(operation),
     ...(leftToPair ? [{ text: leftToPair.join(' ') }] : []),
     ...leftToUser.map((text) => ({ text, topic: 'leak' as const })),
     ...(externalIssuer === undefined ? [] : [republishStep(operation, externalIssuer)]),

@@ -1,8 +1,8 @@
-import { SKIP_RESTART_ANNOTATION, type TalosOperation, type WorkloadOutcomes } from '../../../api/v1alpha1/index.ts';
+import type { TalosOperation, WorkloadOutcomes } from '../../../api/v1alpha1/index.ts';
 import { countsText, OUTCOME_WORDS, outcomesOf } from '../outcomes/rows.ts';
 import { unverifiedText } from '../outcomes/unverified.ts';
 import { type StaleWorkloads, staleWorkloadsOf, stepLine } from '../workloads/listed.ts';
-import { shownName, workloadNames } from '../workloads/names.ts';
+import { shownName } from '../workloads/names.ts';
 
 /** Something that a cluster's owner must do. The CLI, `status.advice` and the UI render the same steps. */
 export interface OwnerStep {
@@ -31,14 +31,6 @@ export function workloadSteps(operation: TalosOperation): OwnerStep[] {
   const workloads = staleWorkloadsOf(operation);
   const outcomes = outcomesOf(operation);
   return outcomes === undefined ? staleSteps(workloads) : outcomeSteps(outcomes, workloads);
-}
-
-/** The step for the workloads whose skip annotation released the switch. */
-export function releasedSteps({ status }: TalosOperation): OwnerStep[] {
-  const { released } = status.caRotation.staleWorkloads ?? {};
-  if (released === undefined) return [];
-  const text = `Remove the annotation ${SKIP_RESTART_ANNOTATION} from ${workloadNames(released)}, or the next rotation will not wait for a restart.`;
-  return [{ text }];
 }
 
 /** The step for workloads that have no outcomes yet. */

@@ -1,10 +1,11 @@
-import { type Remedies, type Remedy, SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
+import type { Remedies, Remedy } from '../../../api/v1alpha1/index.ts';
 import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { Context } from '../context.ts';
 import { someNames } from '../names.ts';
 import type { Shortage, StaleWorkload } from '../workloads/model.ts';
 import { shownName } from '../workloads/names.ts';
-import { awaitedStepOf, skipCommand, stepClause, stepOf } from '../workloads/steps.ts';
+import { skipAnnotation, skipCommand } from '../workloads/skip.ts';
+import { awaitedStepOf, stepClause, stepOf } from '../workloads/steps.ts';
 import { fix, resumeWith } from './remedy.ts';
 
 const MAX_STEPS = 5;
@@ -21,15 +22,15 @@ export function forHeldWorkloads(context: Context, held: readonly StaleWorkload[
 
 /** The ways to release the workloads that hold the switch. The annotation comes first, because drains ignore it. */
 export function forAwaitedWorkloads(context: Context, awaited: readonly StaleWorkload[]): Remedies {
-  const steps = awaited
-    .slice(0, MAX_STEPS)
-    .map((each) => `For ${shownName(each.owner)}, ${stepClause(awaitedStepOf(each))}.`);
+  const annotation = skipAnnotation(context.observation.operation);
+  const shown = awaited.slice(0, MAX_STEPS);
+  const steps = shown.map((each) => `For ${shownName(each.owner)}, ${stepClause(awaitedStepOf(each, annotation))}.`);
   const more = awaited.length > MAX_STEPS ? ['ichor cluster status has the steps for the others.'] : [];
-  const example = awaited.map(({ owner }) => skipCommand(owner)).find(Boolean);
+  const skips = shown.flatMap((each) => skipCommand(each, annotation) ?? []);
   return [
     fix([...steps, ...more].join(' ')),
     fix(
-      `To continue without a restart, which may cut the workload off from the API, annotate it or its pods with ${SKIP_RESTART_ANNOTATION}=true${example ? `, as in: ${example}` : '.'}`,
+      `To continue without a restart, which may cut the workload off from the API, annotate its pods, or their Deployment, StatefulSet or DaemonSet, with ${annotation}. That counts only for this rotation${skips.length > 0 ? `:\n${skips.join('\n')}` : '.'}`,
     ),
     withoutWorkloads(
       context,

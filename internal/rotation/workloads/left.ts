@@ -8,6 +8,7 @@ import {
   type WorkloadRecord,
 } from '../../../api/v1alpha1/index.ts';
 import { isBlocked } from '../queue.ts';
+import { storedPods } from './data.ts';
 import type { StaleWorkload } from './model.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from './verdict.ts';
 
@@ -43,7 +44,9 @@ export function leftWorkloads(spec: OperationSpec, stale: readonly StaleWorkload
     // The same restart by hand would fail too, or override a budget.
     const procedure = each.procedure ?? (heldBy && 'fix-first');
     const reason = whyLeft(spec, each) ?? verdictOf(spec, each).reason;
-    return procedure || isSkipped ? { owner, reason, ...(procedure && { procedure }) } : [];
+    return procedure || isSkipped
+      ? { owner, reason, ...(procedure && { procedure }), ...storedPods(each.dataPods) }
+      : [];
   });
   return { total: all.length, owners: named.map(({ owner }) => owner), ...(details.length > 0 && { details }) };
 }

@@ -1,6 +1,7 @@
-import { isAtLeast, SKIP_RESTART_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeftWorkloads } from './left.ts';
 import { shownName, workloadNames } from './names.ts';
+import { skipAnnotation } from './skip.ts';
 import { awaitedStepOf, type Step, stepOf } from './steps.ts';
 
 /** Workloads that may lack the new Kubernetes CA, and what to do about them. */
@@ -16,12 +17,15 @@ export function staleWorkloadsOf(
   listed: LeftWorkloads | undefined = withOldCa(operation),
 ): StaleWorkloads | undefined {
   if (listed === undefined || listed.total === 0) return undefined;
+  const annotation = skipAnnotation(operation);
   return {
     total: listed.total,
-    advice: listed.awaited ? holdAdvice(listed.awaited, listed.total) : adviceOf(operation),
+    advice: listed.awaited ? holdAdvice(listed.awaited, listed.total, annotation) : adviceOf(operation),
     items: listed.owners.map((owner) => {
-      const { reason, procedure } = listed.details?.find((each) => each.owner === owner) ?? {};
-      const step = (listed.awaited?.includes(owner) ? awaitedStepOf : stepOf)({ owner, procedure });
+      const { reason, ...how } = listed.details?.find((each) => each.owner === owner) ?? {};
+      const step = listed.awaited?.includes(owner)
+        ? awaitedStepOf({ ...how, owner }, annotation)
+        : stepOf({ ...how, owner });
       return { owner, ...step, ...(reason && { reason }) };
     }),
   };
@@ -31,13 +35,18 @@ export function staleWorkloadsOf(
 function withOldCa({ status: { caRotation } }: TalosOperation): LeftWorkloads | undefined {
   if (caRotation.workloadCheck?.judged === undefined) return caRotation.staleWorkloads;
   const left = caRotation.workloads?.filter(({ hasOldCa }) => hasOldCa) ?? [];
-  const details = left.map(({ owner, leftBecause = '', procedure }) => ({ owner, reason: leftBecause, procedure }));
+  const details = left.map(({ owner, leftBecause = '', procedure, dataPods }) => ({
+    owner,
+    reason: leftBecause,
+    procedure,
+    dataPods,
+  }));
   return { total: left.length, owners: left.map(({ owner }) => owner), details };
 }
 
-function holdAdvice(awaited: readonly string[], total: number): string {
+function holdAdvice(awaited: readonly string[], total: number, annotation: string): string {
   const which = awaited.length === total ? 'each' : `each of ${workloadNames(awaited)}`;
-  return `Restart them now. After the hand-off, the rotation waits until ${which} has restarted, or has the annotation ${SKIP_RESTART_ANNOTATION}=true.`;
+  return `Restart them now. After the hand-off, the rotation waits until ${which} has restarted, or its pods have the annotation ${annotation}.`;
 }
 
 function adviceOf({ spec, status }: TalosOperation): string {

@@ -35,6 +35,8 @@ export interface StaleWorkload extends WorkloadFacts {
    * to the change to show that they started after it.
    */
   readonly replacements?: readonly PodToEvict[];
+  /** The pod whose kubelet must update `ca.crt` before it restarts in place. */
+  readonly refresh?: PodToEvict;
 }
 
 /** What the new pod of a stalled restart lacks. */
@@ -72,6 +74,7 @@ export interface ContainerStop {
     readonly at: number;
     readonly ready: number;
     readonly containers: readonly string[];
+    readonly caSeenAt?: number | undefined;
   };
   readonly system?: WorkloadFacts['system'];
 }
@@ -86,12 +89,16 @@ export interface RolloutReading {
   readonly isEarly?: boolean;
 }
 
-/** Starts a rollout of a workload, evicts one of its pods, marks their replacements, or deletes those that have failed. */
+/**
+ * Starts a rollout of a workload, evicts one of its pods, marks their replacements, has one's volumes refreshed, or
+ * deletes those that have failed.
+ */
 export interface RestartEffect {
   readonly kind: 'restart-workload';
   readonly owner: string;
   readonly evict?: Eviction;
   readonly replacements?: readonly PodToEvict[];
+  readonly refresh?: PodToEvict;
   /** Pods that are not ready. They serve no traffic, so they are deleted regardless of disruption budgets. */
   readonly failed?: readonly PodToEvict[];
 }

@@ -1,5 +1,6 @@
 import { type OperationSpec, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { type Draft, type Note, notes } from '../notes.ts';
+import { volumesText } from './data.ts';
 import { isRestartedBy, type StaleWorkload } from './model.ts';
 import { workloadNames } from './names.ts';
 import { heldText } from './restart.ts';
@@ -92,8 +93,13 @@ export function idleOptionWarnings(
   ].filter((each) => each !== false);
 }
 
-/** Which workloads the policy restarts, which it cannot, and which it leaves out. */
-export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: readonly PlannedWorkload[]): Note[] {
+/** Which workloads the policy restarts, which it cannot, and which it leaves out. The nodes in `rebooted` may reboot. */
+export function restartNotes(
+  spec: Spec,
+  changesRootCa: boolean,
+  workloads: readonly PlannedWorkload[],
+  rebooted: readonly string[] = [],
+): Note[] {
   const policy = restartPolicyOf(spec);
   if (policy === 'Never' || policy === 'Wait') return [];
   const selected = workloads.filter((each) => isRestartedBy(policy, each));
@@ -102,10 +108,11 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
     if (isAwaited) return { ...each, heldBy: reason };
     return verdict === 'restart' && each.heldBy !== undefined ? each : [];
   });
-  const { kept = [], replaced = [] } = Object.groupBy(selected, (each) =>
-    restartsInPlace(spec, each) ? 'kept' : 'replaced',
+  const { inPlace = [], replaced = [] } = Object.groupBy(selected, (each) =>
+    restartsInPlace(spec, each) ? 'inPlace' : 'replaced',
   );
-  const erased = replaced.filter(({ emptyDir }) => emptyDir).map(({ owner }) => owner);
+  const kept = inPlace.filter(({ dataPods }) => !dataPods?.some(({ node }) => rebooted.includes(node)));
+  const erased = namesByRemark(replaced, ({ dataPods }) => dataPods && volumesText(dataPods));
   const managed = namesByRemark(replaced, ({ managedBy }) => managedBy);
   const evicted = namesByRemark(selected, ({ evictedBecause }) => evictedBecause);
   const lacking = namesByRemark(
@@ -142,7 +149,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       ],
       down.length > 0 &&
         `These workloads are down for a moment at each restart, one at a time: ${workloadNames(down)}.`,
-      erased.length > 0 && `A restart erases the emptyDir volumes of these workloads: ${workloadNames(erased)}.`,
+      erased.length > 0 && `A restart erases the data of these workloads: ${erased}.`,
       evicted.length > 0 &&
         `A rollout does not suit these workloads, so Ichor evicts their pods one at a time: ${evicted}.`,
       managed.length > 0 &&
@@ -155,7 +162,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       selected.length > 0 &&
         `Workloads that restart, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
       kept.length > 0 &&
-        `These keep a database in an emptyDir, so only their containers restart: ${workloadNames(kept.map(({ owner }) => owner))}.`,
+        `These hold data in an emptyDir, so only their containers restart: ${workloadNames(kept.map(({ owner }) => owner))}.`,
     ),
   ];
 }
@@ -194,7 +201,7 @@ function yoursNotes(workloads: readonly JudgedWorkload[], facts: readonly Planne
     const lead = `Yours to restart ${moment}: ${names(group)}`;
     const first = facts.find(({ owner }) => owner === group[0]?.owner);
     // The hand-off gives a command's caveats, while the rotation can still be aborted.
-    const command = moment === AT_HAND_OFF && first && stepOf(first).command;
+    const command = moment === AT_HAND_OFF && first && !first.dataPods && stepOf(first).command;
     return { text: `${lead} ${text}`, ...(command && { brief: `${lead}: ${command}` }) };
   });
   if (rest.length > 0) drafts.push({ text: `Also yours to restart ${moment}: ${names(rest)}.` });

@@ -4,6 +4,7 @@ import {
   type TalosOperation,
   type WorkloadRecord,
 } from '../../../api/v1alpha1/index.ts';
+import { type HoldingPod, storedPods } from './data.ts';
 
 /**
  * Adds to what the operation has recorded about its workloads. A workload keeps its first count of ready pods, and one
@@ -33,8 +34,8 @@ export function recordsOf({ status: { caRotation } }: TalosOperation): WorkloadR
   return withRecords(
     caRotation,
     (staleWorkloads?.owners ?? []).map((owner) => {
-      const { reason, procedure } = staleWorkloads?.details?.find((each) => each.owner === owner) ?? {};
-      return leftRecord({ owner, heldBy: reason, procedure });
+      const { reason, ...how } = staleWorkloads?.details?.find((each) => each.owner === owner) ?? {};
+      return { ...leftRecord({ owner, heldBy: reason }), ...how };
     }),
   );
 }
@@ -44,6 +45,16 @@ export function leftRecord({
   owner,
   heldBy,
   procedure,
-}: Pick<WorkloadRecord, 'owner' | 'procedure'> & { readonly heldBy?: string | undefined }): WorkloadRecord {
-  return { owner, action: 'Left', ...(heldBy && { leftBecause: heldBy }), ...(procedure && { procedure }) };
+  dataPods,
+}: Pick<WorkloadRecord, 'owner' | 'procedure'> & {
+  readonly heldBy?: string | undefined;
+  readonly dataPods?: readonly HoldingPod[] | undefined;
+}): WorkloadRecord {
+  return {
+    owner,
+    action: 'Left',
+    ...(heldBy && { leftBecause: heldBy }),
+    ...(procedure && { procedure }),
+    ...storedPods(dataPods),
+  };
 }

@@ -48,7 +48,7 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
   const held = left.filter(({ heldBy }) => heldBy !== undefined);
   const rolling = left.filter(({ restart }) => restart !== undefined);
   const next =
-    left.find(({ replacements }) => replacements !== undefined) ??
+    left.find(onlyAnnotates) ??
     left.find(
       (each) => !rolling.includes(each) && !held.includes(each) && !rolling.some((other) => sharesBudget(each, other)),
     );
@@ -60,21 +60,29 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
         message: `waiting for ${next.waitsFor} to come back; ${counted(left.length, 'workload')} left`,
       }),
     };
-  if (next?.replacements || (next !== undefined && !waitsForSystem(left, next) && hasRoom(context, rolling)))
+  if (next !== undefined && (onlyAnnotates(next) || (!waitsForSystem(left, next) && hasRoom(context, rolling))))
     return { held, decision: stepOf(context, round, next) };
   if (rolling.length === 0) return { held };
   const message = `restarting ${someNames(rolling.map(rollingText))}; ${counted(left.length, 'workload')} left`;
   return { held, decision: waitFor({ reason, message }) };
 }
 
+/** Such a step stops nothing, so it needs no turn. */
+function onlyAnnotates({ replacements, refresh }: StaleWorkload): boolean {
+  return (replacements ?? refresh) !== undefined;
+}
+
 function stepOf(context: Context, { reason, symptom }: RestartRound, workload: StaleWorkload): Decision {
-  const { owner, pods, evict, replacements, goesDown, ready } = workload;
+  const { owner, pods, evict, replacements, refresh, goesDown, ready } = workload;
   const effect = {
     kind: 'restart-workload',
     owner,
     ...(evict && { evict }),
     ...(replacements && { replacements }),
+    ...(refresh && { refresh }),
   } as const;
+  if (refresh)
+    return { kind: 'act', effect, reason, message: `${owner}: having the kubelet update ca.crt in ${refresh.name}` };
   if (replacements) return { kind: 'act', effect, reason, message: `${owner}: marking its new pods as restarted` };
   const action = evict ? stepText(evict) : 'restarting it';
   // Omit a count of zero stale pods, which occurs when Ichor continues a restart that another change began.
@@ -89,7 +97,7 @@ function stepOf(context: Context, { reason, symptom }: RestartRound, workload: S
 
 function stepText({ name, inPlace, why = 'its rollout was undone or has stalled' }: Eviction): string {
   return inPlace
-    ? `its database is in an emptyDir, so Ichor restarts the containers of ${name}`
+    ? `it holds data in an emptyDir, so Ichor restarts the containers of ${name}`
     : `${why}, so Ichor evicts ${name}`;
 }
 

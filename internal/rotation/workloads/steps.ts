@@ -1,7 +1,9 @@
-import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
+import type { DataPod } from '../../../api/v1alpha1/index.ts';
 import { type Advice, KEPT_BY_FLUX, type Product, type Signs } from '../../../pkg/kube/products/product.ts';
 import { PRODUCTS, productTraits } from '../../../pkg/kube/products/table.ts';
 import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
+import { giveUpCommand, stopCommand, volumesText } from './data.ts';
+import { skipCommand } from './skip.ts';
 
 /** How an owner restarts one workload. At least one of the two is set. */
 export interface Step {
@@ -30,11 +32,9 @@ const PROCEDURES = {
     advice: { note: 'delete its pods one at a time, and wait until each new pod is ready' },
   },
   job: { matches: ({ kind }) => kind === 'Job', advice: { note: 'let it finish, or run it again' } },
-  'in-place': {
-    advice: {
-      note: 'a new pod would start without its database, so stop each of its containers with talosctl restart -k instead, at least four minutes after the CA or key has changed',
-    },
-  },
+  // `dataStepOf` words these two. The second is for a pod that Ichor could not restart in place, but could replace.
+  'in-place': {},
+  'not-stopped': {},
   budget: { advice: { note: 'add a replica, or restart it when its users can accept the interruption' } },
   'fix-first': { advice: { note: 'leave its pods running until you have fixed that, and then restart it' } },
 } as const satisfies Record<string, Partial<Product>>;
@@ -53,6 +53,11 @@ export function procedureOf(signs: Signs, isSystem: boolean): Procedure | undefi
   });
 }
 
+/** The procedure for a workload that holds data. A known product keeps its own, and any other keeps its pods. */
+export function procedureWithData(procedure: Procedure | undefined): Procedure {
+  return procedure !== undefined && procedure in PRODUCTS ? procedure : 'in-place';
+}
+
 /** Whether other pods' volumes may depend on a workload with this procedure. */
 export function isStorage(procedure: Procedure | undefined): boolean {
   return ROWS.get(procedure)?.advice?.isStorage === true;
@@ -63,35 +68,50 @@ export function isCsiPlugin(procedure: string | undefined): boolean {
   return procedure === ('csi-plugin' satisfies Procedure);
 }
 
-/** The step for a workload. Its name comes from an owner reference and is pasted into a shell, so it is checked. */
-export function stepOf({
-  owner,
-  procedure,
-}: {
+/** What decides a workload's step. */
+interface Stepped {
   readonly owner: string;
   readonly procedure?: string | undefined;
-}): Step {
+  readonly dataPods?: readonly DataPod[] | undefined;
+}
+
+/** The step for a workload. Its name comes from an owner reference and is pasted into a shell, so it is checked. */
+export function stepOf(workload: Stepped): Step {
+  const { owner, procedure, dataPods } = workload;
+  if (procedure === 'in-place' || procedure === 'not-stopped') return dataStepOf(workload);
   const row: Advice = ROWS.get(procedure)?.advice ?? { command: rolloutRestart };
   const { namespace, kind, name, isCustom } = splitOwner(owner);
   const isShellSafe = /^[a-z0-9-]+$/.test(namespace) && /^\w+$/.test(kind) && /^[a-z0-9][a-z0-9.-]*$/.test(name);
   const command = (isShellSafe && row.command?.(namespace, name, isCustom ? '' : kind)) || null;
-  const note = row.note ?? (command === null ? 'recreate its pods' : undefined);
+  const loss = dataPods && !row.keepsPods && `a new pod starts without the data in ${volumesText(dataPods)}`;
+  const note = [row.note ?? (command === null && 'recreate its pods'), loss].filter(Boolean).join('; ');
   return { command, ...(note && { note }) };
 }
 
-/** The command that gives a workload the skip annotation. `undefined` if only its pods can have it. */
-export function skipCommand(owner: string): string | undefined {
-  const { namespace, kind, name, isCustom } = splitOwner(owner);
-  const isRead = !isCustom && ['Deployment', 'StatefulSet', 'DaemonSet', 'Pod'].includes(kind);
-  return isRead && /^[\w./-]+$/.test(owner)
-    ? `kubectl -n ${namespace} annotate ${kind.toLowerCase()}/${name} ${SKIP_RESTART_ANNOTATION}=true --overwrite ${KEPT_BY_FLUX}`
-    : undefined;
+/** The step that keeps a workload's pods. An operation of an earlier release has stored no pods. */
+function dataStepOf({ owner, procedure, dataPods = [] }: Stepped): Step {
+  const { namespace } = splitOwner(owner);
+  const command = stopCommand(namespace, dataPods) ?? null;
+  const loss = `a new pod would start without the data in ${dataPods.length > 0 ? volumesText(dataPods) : 'its emptyDir'}`;
+  const way = command
+    ? 'this restarts only its containers'
+    : 'stop each of its containers by its ID, as talosctl containers -k lists it, with talosctl restart -k';
+  const names = dataPods.map(({ name }) => name);
+  const offer =
+    procedure === 'not-stopped' &&
+    names.length > 0 &&
+    `to let Ichor erase that data instead, run ${giveUpCommand(namespace, names)}`;
+  const cannot = dataPods.some(({ containers }) => containers === undefined);
+  const keeping = cannot
+    ? `${loss}, so save it before you replace the pod`
+    : `${loss}, so ${way}; do that at least four minutes after the CA or key has changed`;
+  return { command, note: [keeping, offer].filter(Boolean).join('; ') };
 }
 
 /** The step for a workload that holds the switch. One that leaves its pods running ends with the skip annotation. */
-export function awaitedStepOf(workload: Parameters<typeof stepOf>[0]): Step {
+export function awaitedStepOf(workload: Stepped, annotation: string): Step {
   const step = stepOf(workload);
-  const skip = ROWS.get(workload.procedure)?.advice?.keepsPods && skipCommand(workload.owner);
+  const skip = ROWS.get(workload.procedure)?.advice?.keepsPods && skipCommand(workload, annotation);
   return skip && step.command ? { ...step, command: `${step.command} && ${skip}` } : step;
 }
 

@@ -3,7 +3,6 @@ import {
   MAX_NAMED_WORKLOADS,
   type OperationSpec,
   restartPolicyOf,
-  SKIP_RESTART_ANNOTATION,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { type Note, notes } from '../notes.ts';
@@ -12,7 +11,7 @@ import type { StaleWorkload } from './model.ts';
 import { isSkippedBy, workloadNames } from './names.ts';
 import type { PlannedWorkload } from './plan.ts';
 import { isUrgent } from './restart.ts';
-import { verdictOf } from './verdict.ts';
+import { mayBeAwaited, verdictOf } from './verdict.ts';
 
 // A workload that reads ca.crt once loses the API when the new CA starts to issue. While pods get both CAs, a restart
 // prevents that, so the switch waits for the restarts that Ichor has left to the owner.
@@ -23,7 +22,9 @@ function waitsForOwners(operation: TalosOperation): boolean {
 }
 
 function needsOwner(spec: OperationSpec, workload: StaleWorkload): boolean {
-  return workload.pods > 0 && !workload.isSilent && !workload.isOwnPod && whyLeft(spec, workload) !== undefined;
+  return (
+    workload.pods > 0 && !workload.isSilent && mayBeAwaited(spec, workload) && whyLeft(spec, workload) !== undefined
+  );
 }
 
 /** The workloads that keep a new Kubernetes CA from issuing until their owner restarts or skips them. */
@@ -78,7 +79,7 @@ export function plannedHold(
     notes: notes(
       'check',
       awaited.length > 0 &&
-        `After the hand-off, the rotation waits until you restart these workloads, or annotate them with ${SKIP_RESTART_ANNOTATION}=true: ${names(awaited)}.`,
+        `After the hand-off, the rotation waits until you restart these workloads, or give them the skip annotation that it prints: ${names(awaited)}.`,
       annotated.length > 0 &&
         `The switch to the new CA does not wait for these workloads, which have the skip annotation: ${names(annotated)}.`,
     ),

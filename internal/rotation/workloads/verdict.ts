@@ -1,5 +1,6 @@
 import { type RestartChoice, type RestartPolicy, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import type { OldTokenUse } from '../keys/old-token-use.ts';
+import type { HoldingPod } from './data.ts';
 import { isCsiPlugin, isStorage, type Procedure } from './steps.ts';
 import type { TokenHabit } from './token-habit.ts';
 
@@ -18,14 +19,20 @@ export interface WorkloadFacts {
   readonly oldTokenUse?: OldTokenUse;
   /** Whether the spec or an annotation skips it. */
   readonly isSkipped?: boolean;
+  /** Whether it has the skip annotation of another rotation. */
+  readonly hasOtherSkip?: boolean;
   /** The object that controls it, as `Kind/name`. */
   readonly managedBy?: string;
   /** Why a restart would replace nothing, be refused or do harm, in one clause. */
   readonly obstacle?: string;
   /** How its owner restarts it, unless that is the usual way for its kind. */
-  readonly procedure?: Procedure;
-  /** What its pods keep in an emptyDir: a database, or what may be data. */
-  readonly emptyDir?: 'database' | 'data';
+  readonly procedure?: Procedure | undefined;
+  /** Its pods that hold data in an emptyDir. Never empty. */
+  readonly dataPods?: readonly HoldingPod[] | undefined;
+  /** Whether those cannot restart in place, and are replaced because the owner has given their data up. */
+  readonly isDataErased?: boolean;
+  /** Its pods, if Ichor reads the skip annotation nowhere else. */
+  readonly podNames?: readonly string[];
   /** Whether it is a CSI node plugin, and a complete audit log has no request of it. */
   readonly isSilent?: boolean;
   /** Whether the CLI runs in its only old pod. */
@@ -74,9 +81,29 @@ export function verdictOf(spec: RestartChoice, facts: WorkloadFacts): Verdict {
   return { verdict: 'restart', reason: system === undefined ? reason : SYSTEM[system] };
 }
 
-/** Whether a restart of this workload keeps its pods, and stops only their containers. A leak response replaces them. */
-export function restartsInPlace(spec: RestartChoice, { emptyDir }: Pick<WorkloadFacts, 'emptyDir'>): boolean {
-  return emptyDir === 'database' && restartPolicyOf(spec) === 'Needed' && !spec.rotation?.compromised;
+/** Whether this operation's restarts keep the pods that hold data. A leak response replaces them. */
+export function keepsData(spec: RestartChoice): boolean {
+  return restartPolicyOf(spec) === 'Needed' && !spec.rotation?.compromised;
+}
+
+/** Whether a restart of this workload keeps its pods, and stops only their containers. */
+export function restartsInPlace(spec: RestartChoice, facts: Pick<WorkloadFacts, 'dataPods' | 'isDataErased'>): boolean {
+  return facts.dataPods !== undefined && !facts.isDataErased && keepsData(spec);
+}
+
+/** Whether a workload gets a rollout after all: it cannot restart in place, and its owner has given the data up. */
+export function mayErase(
+  inPlace: Pick<WorkloadFacts, 'procedure'>,
+  { dataPods }: Pick<WorkloadFacts, 'dataPods'>,
+  isWorkloadGivenUp: boolean = false,
+): boolean {
+  const isGivenUp = isWorkloadGivenUp || dataPods?.every((each) => each.isGivenUp) === true;
+  return inPlace.procedure === 'not-stopped' && isGivenUp;
+}
+
+/** Whether a rotation may wait for this workload. It never waits for the pod in which the CLI runs. */
+export function mayBeAwaited(spec: RestartChoice, facts: WorkloadFacts): boolean {
+  return !facts.isOwnPod && verdictOf(spec, facts).verdict !== 'unaffected';
 }
 
 /** Whether `Needed` would leave a workload alone. Under every policy, its owner then has nothing to do. */

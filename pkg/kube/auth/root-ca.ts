@@ -78,6 +78,16 @@ export interface RootCaWrite {
   readonly bundledAt: string | undefined;
 }
 
+/** The text that the kubelets give to the pods of a namespace as `ca.crt`. */
+export async function readRootCaText(client: KubeClient, namespace: string): Promise<string | undefined> {
+  const { data } = await client.request<ConfigMapObject>({
+    method: 'GET',
+    path: pathOf('api', 'v1', 'namespaces', namespace, 'configmaps', 'kube-root-ca.crt'),
+    doing: `read kube-root-ca.crt in ${namespace}`,
+  });
+  return data?.['ca.crt'];
+}
+
 /** Updates `kube-root-ca.crt`. A missing one is skipped: its namespace is gone, or too new to have one. */
 export async function writeRootCa(client: KubeClient, { namespace, pem, bundledAt }: RootCaWrite): Promise<void> {
   try {

@@ -1,5 +1,4 @@
 import type { PodObject } from '../objects.ts';
-import { hasDataInEmptyDir } from '../workloads/empty-dirs.ts';
 import { isFinished } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { planDrain } from './drain-plan.ts';
@@ -8,8 +7,6 @@ import { planDrain } from './drain-plan.ts';
 export interface PodRisks {
   /** Pods without a controller: nothing recreates them. */
   readonly barePods: readonly string[];
-  /** Pods with an emptyDir that may hold more than scratch files. */
-  readonly emptyDirPods: readonly string[];
   /** Pods that mount a PersistentVolumeClaim, or serve volumes from the node's disks. */
   readonly storagePods: readonly string[];
   /** Those that serve volumes, each with the product that reports on them. */
@@ -29,10 +26,6 @@ export function podRisksOf(all: readonly PodObject[]): PodRisks {
     barePods: planDrain(evicted)
       .evict.filter(({ unmanaged }) => unmanaged)
       .map(nameOf),
-    emptyDirPods: evicted
-      .filter((pod) => hasDataInEmptyDir(pod) && !productOf(pod).hasOnlyScratch)
-      .map(({ metadata }) => nameOf(metadata))
-      .sort(),
     storagePods: pods.filter(holdsStorage).map(({ metadata }) => nameOf(metadata)),
     storageDaemons: pods.flatMap((pod) => {
       const { servesVolumes, reportedBy } = productOf(pod);

@@ -44,6 +44,17 @@ export const PRODUCTS = {
     matches: ({ group, isOnDelete }) => group === 'monitoring.coreos.com' && !isOnDelete,
     traits: { acceptsRollout: true },
   },
+  'scratch-only': {
+    // These fill their emptyDirs again after each start, from git, a registry or their own image.
+    matches: (signs) =>
+      labelled('app.kubernetes.io/name', 'argocd-repo-server')(signs) ||
+      labelled(
+        'app',
+        ...['source-controller', 'image-reflector-controller', 'rook-ceph-operator', 'rook-ceph-tools'],
+        ...['longhorn-ui', 'onepassword-connect'],
+      )(signs),
+    traits: { hasOnlyScratch: true },
+  },
   flannel: { matches: ({ name }) => name.includes('flannel'), traits: { hasOfflinePlugin: true } },
   cilium: { matches: ({ name }) => name.includes('cilium'), traits: { hasOfflinePlugin: true } },
   'longhorn-manager': {

@@ -63,10 +63,20 @@ export async function groupPodOwners(
     traits = traitsOf(pod, traits);
     return summaryOf(pod, traits);
   });
-  const replicaSets = stale.some((pod) => pod.owner?.kind === 'ReplicaSet')
+  return await groupSummaries(client, query, stale);
+}
+
+/** The same for pods that have been listed already. */
+export async function groupPods(client: KubeClient, pods: readonly PodObject[]): Promise<readonly PodGroup[]> {
+  const summaries = pods.filter(isLiveWorkload).map((pod) => summaryOf(pod, traitsOf(pod)));
+  return await groupSummaries(client, {}, summaries);
+}
+
+async function groupSummaries(client: KubeClient, query: PodQuery, pods: readonly PodSummary[]): Promise<PodGroup[]> {
+  const replicaSets = pods.some((pod) => pod.owner?.kind === 'ReplicaSet')
     ? await deploymentsByReplicaSet(client, query)
     : new Map<string, string>();
-  return group(stale, replicaSets);
+  return group(pods, replicaSets);
 }
 
 /**

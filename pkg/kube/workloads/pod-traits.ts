@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { OwnerReference, PodObject, Volume } from '../objects.ts';
 import { parseTime } from '../times.ts';
-import { hasDatabaseInEmptyDir, hasDataInEmptyDir } from './empty-dirs.ts';
+import { type EmptyDirs, emptyDirsOf, isGivenUp } from './empty-dirs.ts';
 import { startMsOf } from './pod-start.ts';
 import { controllerOf } from './pods.ts';
 
@@ -19,10 +19,11 @@ export interface PodTraits {
   readonly images: readonly string[];
   readonly hostPaths: readonly string[];
   readonly claims: readonly string[];
-  /** What a new pod would start without: a database, or what may be data. */
-  readonly emptyDir: 'database' | 'data' | false;
+  readonly emptyDirs: EmptyDirs | undefined;
+  /** Whether its owner accepts the loss of the pod and its emptyDirs. */
+  readonly isGivenUp: boolean;
   readonly labels: Readonly<Record<string, string>>;
-  /** The keys of the annotations and labels that are not turned off. */
+  /** See {@link flagsOf}. */
   readonly flags: readonly string[];
   readonly controller: OwnerReference | undefined;
   /** By the API server's clock, in ms since the epoch. */
@@ -83,7 +84,8 @@ export function traitsOf(pod: PodObject, neighbour?: PodTraits): PodTraits {
       'claims',
       volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []),
     ),
-    emptyDir: hasDatabaseInEmptyDir(pod) ? 'database' : hasDataInEmptyDir(pod) && 'data',
+    emptyDirs: emptyDirsOf(pod),
+    isGivenUp: isGivenUp(pod.metadata),
     labels: shared('labels', labels),
     flags: shared('flags', flagsOf(pod.metadata)),
     controller: shared('controller', controllerOf(pod)),
@@ -97,14 +99,18 @@ export function traitsOf(pod: PodObject, neighbour?: PodTraits): PodTraits {
   };
 }
 
-/** The keys of the annotations and labels that are not turned off. People write `True` and `yes` as well as `true`. */
+/**
+ * The keys of the annotations and labels that are not turned off. People write `True` and `yes` as well as `true`. One
+ * that is meant for one rotation keeps its value, as `KEY=for-FINGERPRINT`.
+ */
 export function flagsOf({
   annotations = {},
   labels = {},
 }: Pick<PodObject['metadata'], 'annotations' | 'labels'> = {}): string[] {
-  return [...Object.entries(annotations), ...Object.entries(labels)].flatMap(([key, value]) =>
-    /^(false|no|n|off|0|disabled)$/i.test(value) ? [] : key,
-  );
+  return [...Object.entries(annotations), ...Object.entries(labels)].flatMap(([key, value]) => {
+    if (/^for-[0-9a-f]{8,64}$/.test(value)) return `${key}=${value}`;
+    return /^(false|no|n|off|0|disabled)$/i.test(value) ? [] : key;
+  });
 }
 
 function isRootCa({ configMap }: Pick<Volume, 'configMap'>): boolean {

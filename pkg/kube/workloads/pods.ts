@@ -81,12 +81,24 @@ export function unreadySince({ metadata, status }: PodObject): number | undefine
   return ready.status === 'True' ? undefined : parseTime(ready.lastTransitionTime);
 }
 
+/** Where the kubelet keeps a volume of a pod on its node. */
+export function volumePath(podUid: string, plugin: 'empty-dir' | 'configmap' | 'projected', volume: string): string {
+  return `/var/lib/kubelet/pods/${podUid}/volumes/kubernetes.io~${plugin}/${volume}`;
+}
+
 /** Whether the pod mounts `kube-root-ca.crt`, directly or in a projected volume, as every token mount does. */
 export function mountsRootCa(pod: PodObject): boolean {
-  return (pod.spec.volumes ?? []).some(
-    (volume) =>
-      volume.configMap?.name === ROOT_CA ||
-      (volume.projected?.sources ?? []).some((source) => source.configMap?.name === ROOT_CA),
+  return rootCaPaths(pod).length > 0;
+}
+
+/** Where its copies of that ConfigMap's `ca.crt` are on its node. */
+export function rootCaPaths({ metadata, spec }: PodObject): string[] {
+  return (spec.volumes ?? []).flatMap(({ name, configMap, projected }) =>
+    (projected?.sources ?? [{ configMap }]).flatMap(({ configMap: source }) => {
+      if (source?.name !== ROOT_CA) return [];
+      const file = source.items?.find(({ key }) => key === 'ca.crt')?.path ?? 'ca.crt';
+      return `${volumePath(metadata.uid, projected ? 'projected' : 'configmap', name)}/${file}`;
+    }),
   );
 }
 

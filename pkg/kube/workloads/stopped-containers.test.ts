@@ -49,6 +49,17 @@ it.each([
   expect(wasRestartedInPlace(pod, asked, CHANGED_AT)).toBe(expected);
 });
 
+it.each([
+  ['ca', 1_000, true],
+  ['key', 1_000, true],
+  ['ca', -1, false],
+])('an early restart for the %s, %i ms after which ca.crt was current, serves the CA: %s', (marked, ms, expected) => {
+  const pod = aPod({ mark: `${markOf(marked, '12:00:05')} ca@${CHANGED_AT + ms}`, ...REPLACED });
+
+  expect(wasRestartedInPlace(pod, 'ca', CHANGED_AT)).toBe(expected);
+  expect(stopMarkOf(pod).containers).toEqual(['main:111111111111', 'proxy:222222222222']);
+});
+
 it.each(['', 'true', 'ca yesterday 1', 'ca 2027-01-01T12:02:00Z many'])('ignores the mark "%s"', (mark) => {
   expect(stopMarkOf(aPod({ mark }))).toBeUndefined();
 });

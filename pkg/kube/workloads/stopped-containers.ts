@@ -8,6 +8,8 @@ import { annotatePod } from './pods.ts';
 // clocks say, that the other containers have started since.
 
 const ANNOTATION = 'ichor.maesh.dev/stopped-containers';
+const REFRESHED_AT = 'ichor.maesh.dev/refreshed-at';
+const CA_SEEN = 'ca@';
 
 /** Ichor's note on a pod that it restarts in place. It is stored as these fields, separated by spaces. */
 export interface StopMark {
@@ -19,6 +21,8 @@ export interface StopMark {
   readonly ready: number;
   /** As `NAME:ID`, which is how Talos ends their names. */
   readonly containers: readonly string[];
+  /** When the pod's `ca.crt` was seen to be current, before this restart or an earlier one. Stored as `ca@MS`. */
+  readonly caSeenAt?: number | undefined;
 }
 
 /** A running container. */
@@ -42,12 +46,26 @@ export function runningContainers({ spec, status }: PodObject): RunningContainer
   });
 }
 
+/** The running containers, if Talos can stop each by its ID and the kubelet would start it again. */
+export function stoppableContainers(pod: PodObject): string[] | undefined {
+  const ids = runningContainers(pod).map(({ id }) => id);
+  return ids.every((id) => id !== undefined) && runsOnce(pod) === undefined ? ids : undefined;
+}
+
+/** The name of a container that the kubelet would not start again. */
+export function runsOnce({ spec }: PodObject): string | undefined {
+  return spec.containers?.find(({ restartPolicy = 'Always' }) => restartPolicy !== 'Always')?.name;
+}
+
 /** The pod's mark. Whoever can edit the pod can write one, so an invalid one is ignored. */
 export function stopMarkOf({ metadata }: PodObject): StopMark | undefined {
-  const [change, time = '', count, ...containers] = metadata.annotations?.[ANNOTATION]?.split(' ') ?? [];
+  const [change, time = '', count, ...rest] = metadata.annotations?.[ANNOTATION]?.split(' ') ?? [];
   const [at, ready] = [Date.parse(time), Number(count)];
   const isValid = (change === 'ca' || change === 'key') && at > 0 && ready >= 0;
-  return isValid ? { change, at, ready, containers } : undefined;
+  const seen = rest.find((each) => each.startsWith(CA_SEEN));
+  const containers = rest.filter((each) => each !== seen);
+  const caSeenAt = Number(seen?.slice(CA_SEEN.length));
+  return isValid ? { change, at, ready, containers, ...(caSeenAt > 0 && { caSeenAt }) } : undefined;
 }
 
 /** The marked containers that are still running. */
@@ -64,7 +82,8 @@ export const REWRITTEN_WITHIN_MS = 120_000;
 /** Whether the pod's files had this change, which was made at `changedAt`, when the mark was written. */
 export function isMarkFor(mark: StopMark | undefined, change: StopMark['change'], changedAt: number): boolean {
   if (mark === undefined) return false;
-  return change === 'ca' ? mark.at >= changedAt + REWRITTEN_WITHIN_MS : mark.change === 'key' && mark.at >= changedAt;
+  if (change === 'key') return mark.change === 'key' && mark.at >= changedAt;
+  return (mark.caSeenAt ?? -Infinity) >= changedAt || mark.at >= changedAt + REWRITTEN_WITHIN_MS;
 }
 
 /** Whether a pod was restarted in place after this change, and none of the marked containers still runs. */
@@ -75,6 +94,12 @@ export function wasRestartedInPlace(pod: PodObject, change: StopMark['change'], 
 
 /** Writes the mark on the pod with this UID. */
 export async function markStopping(client: KubeClient, pod: PodName, mark: StopMark): Promise<void> {
-  const text = [mark.change, new Date(mark.at).toISOString(), mark.ready, ...mark.containers].join(' ');
+  const seen = mark.caSeenAt === undefined ? [] : [`${CA_SEEN}${mark.caSeenAt}`];
+  const text = [mark.change, new Date(mark.at).toISOString(), mark.ready, ...mark.containers, ...seen].join(' ');
   await annotatePod(client, pod, { [ANNOTATION]: text });
+}
+
+/** Changes an annotation of the pod, which makes its kubelet update its volumes at once. */
+export async function refreshVolumes(client: KubeClient, pod: PodName, at: number): Promise<void> {
+  await annotatePod(client, pod, { [REFRESHED_AT]: new Date(at).toISOString() });
 }

@@ -2,7 +2,7 @@ import { type Fingerprint, jwkFingerprint, Secret, type Token } from '../../pki/
 import type { ConfigMapObject, PodObject } from '../objects.ts';
 import { type KubeClient, pathOf } from '../transport/client.ts';
 import { listAll } from '../transport/lists.ts';
-import { isFinished } from './pods.ts';
+import { isFinished, volumePath } from './pods.ts';
 
 const AUTHENTICATION = 'authentication.k8s.io/v1';
 
@@ -75,10 +75,9 @@ export function tokenLifetimes(pod: PodObject): number[] {
 
 /** Where the kubelet keeps a pod's projected tokens on its node. */
 export function tokenPaths({ metadata, spec }: PodObject): string[] {
-  const volumes = `/var/lib/kubelet/pods/${metadata.uid}/volumes/kubernetes.io~projected`;
   return (spec.volumes ?? []).flatMap(({ name, projected }) =>
     (projected?.sources ?? []).flatMap(({ serviceAccountToken: token }) =>
-      token ? `${volumes}/${name}/${token.path}` : [],
+      token ? `${volumePath(metadata.uid, 'projected', name)}/${token.path}` : [],
     ),
   );
 }

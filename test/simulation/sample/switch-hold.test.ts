@@ -3,6 +3,7 @@ import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { BOTH, CSI_PLUGIN, DEFAULT_CA, POSTGRES, READS_ONCE, VAULT } from '../applications/builders.ts';
 import { aDesk, aManagedSite } from '../applications/desk.ts';
 import { annotate, reload, replacePods } from '../applications/hands.ts';
+import { skipValueIn } from '../applications/printed.ts';
 
 const WAIT = 'AwaitingWorkloadRestarts';
 
@@ -28,13 +29,42 @@ describe('the switch to a new Kubernetes CA', () => {
     expect((await desk.status()).message).toBe('waiting for their owners to restart apps/StatefulSet/birch');
 
     await reload(desk.site, vault);
-    annotate(desk.site, vault);
+    annotate(desk.site, vault, skipValueIn(held.remedies[0].description));
     const last = await desk.rotate(DEFAULT_CA);
     expect([last.code, desk.cutOff()], last.text).toEqual([0, []]);
-    expect(last.text).toMatch(RegExp(`Remove the annotation ${SKIP_RESTART_ANNOTATION} from \\S*birch`));
-    vault.annotations = {};
     await desk.pass(200);
     expect((await desk.check()).code, 'nothing is unverified').toBe(0);
+
+    await desk.pass(7_200);
+    const next = await desk.ichor(`cluster rotate ${DEFAULT_CA} --dry-run --verbose`);
+    expect(next.text, 'the next rotation').toMatch(/waits until you restart these workloads.*birch/);
+    expect(next.text, 'a plan has no value to print').not.toContain(`${SKIP_RESTART_ANNOTATION}=`);
+    await desk.rotate(DEFAULT_CA);
+    const again = await desk.status();
+    expect([again.reason, again.message]).toEqual([WAIT, expect.stringContaining('birch')]);
+    expect(skipValueIn(again.remedies[0].description)).not.toBe(vault.annotations[SKIP_RESTART_ANNOTATION]);
+  });
+
+  it('names the pods of a custom resource in the command that skips it', async () => {
+    const desk = await aDesk('1+0', [POSTGRES]);
+    await desk.rotate(DEFAULT_CA);
+    const { description } = (await desk.status()).remedies[1];
+
+    expect(description).toContain(`annotate ${desk.apps[0].pods.map(({ name }) => `pod/${name}`).join(' ')} `);
+    annotate(desk.site, desk.apps[0], skipValueIn(description));
+    expect((await desk.rotate(DEFAULT_CA)).code).toBe(0);
+  });
+
+  it('never advises another value for a workload that is skipped for good', async () => {
+    const desk = await aDesk('1+0', [VAULT]);
+    annotate(desk.site, desk.apps[0]);
+
+    const { code, text } = await desk.rotate(DEFAULT_CA);
+    await desk.pass(600);
+    const status = await desk.ichor('cluster status');
+
+    expect(code, text).toBe(0);
+    expect(text + status.text).not.toContain(`${SKIP_RESTART_ANNOTATION}=`);
   });
 
   it('does not wait for a silent CSI plugin, which stays unverified', async () => {

@@ -8,6 +8,7 @@ import type { StaleWorkload } from '../../workloads/model.ts';
 import { shownName } from '../../workloads/names.ts';
 import { heldText, isUrgent, restartStale } from '../../workloads/restart.ts';
 import { holdingSwitch } from '../../workloads/switch-hold.ts';
+import { mayBeAwaited } from '../../workloads/verdict.ts';
 import { bundleInUse, rootCaFinalAt } from './root-ca-bundle.ts';
 import { workloadsListed } from './workloads-listed.ts';
 
@@ -28,7 +29,9 @@ export function workloadsRestarted(context: Context): Decision | undefined {
   if (policy === 'Wait')
     return (
       workloadsListed(context) ??
-      awaitOwners(reading.value.filter(({ isSkipped, isOwnPod }) => !isSkipped && !isOwnPod))
+      awaitOwners(
+        reading.value.filter((each) => !each.isSkipped && mayBeAwaited(context.observation.operation.spec, each)),
+      )
     );
   const reason = 'RestartingWorkloads';
   const { decision, held: all } = restartStale(context, {

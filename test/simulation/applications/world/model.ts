@@ -82,6 +82,8 @@ export interface AppSpec {
   readonly isParallel?: boolean;
   /** An earlier application, which must have a ready pod for a pod of this one to finish its start. */
   readonly needs?: string;
+  /** Only shown in its spec. The world's own rollouts do not wait for it. */
+  readonly minReadySeconds?: number;
   readonly strategy?: 'Recreate' | 'OnDelete';
   readonly budget?: { readonly minAvailable?: number; readonly maxUnavailable?: number };
   /** `leader`: only one pod is ready. `api`: a pod is unready while the API refuses its first container. */

@@ -253,6 +253,7 @@ export function workloadObject(app: App) {
         ...(hasClaims(app) && { volumeClaimTemplates: [{ metadata: { name: claimVolume(app) } }] }),
       }),
       [spec.kind === 'Deployment' ? 'strategy' : 'updateStrategy']: { type: spec.strategy ?? 'RollingUpdate' },
+      minReadySeconds: spec.minReadySeconds,
       selector: selectorOf(app),
       template: templateOf(app, generation - 1),
     },
