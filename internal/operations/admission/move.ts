@@ -18,6 +18,8 @@ export interface Rotate {
   readonly operation: TalosOperation;
   /** The bundle to rotate to, if the store has no copy of it yet. */
   readonly source?: SecretsBundle | undefined;
+  /** Set if Ichor only considers advising it. That lists no pod's files. */
+  readonly isAdvice?: boolean;
   /** The cluster state as observed for this operation, if the caller has already read it. */
   readonly observation?: Observation | undefined;
   /**

@@ -15,6 +15,7 @@ import type { Blocker } from '../../rotation/decision.ts';
 import { gatesOfStart } from '../../rotation/gates/index.ts';
 import { passesByItself } from '../../rotation/hold.ts';
 import { isApproved } from '../../rotation/membership/approvals.ts';
+import { pendingRetirements } from '../../rotation/membership/retirements.ts';
 import { someNames } from '../../rotation/names.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { isLeakResponse, lacksSourceCopy } from '../../rotation/queue.ts';
@@ -27,6 +28,7 @@ import { readKnowledge, recordsFor } from '../../store/knowledge.ts';
 import { openResponse, operationAhead } from '../operations.ts';
 import { isUntrusted } from '../status/outdated.ts';
 import { deadTokens } from './dead-tokens.ts';
+import { erasedDataRefusal } from './erased-data.ts';
 import type { Facts } from './facts.ts';
 import { withForeignNodes } from './foreign-nodes.ts';
 import { loggedSecretsRefusal } from './logged-secrets.ts';
@@ -72,14 +74,25 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
     // An operation that started during these checks must not refuse a leak response, which queues behind it instead.
     if (await isNewlyBehind(facts, operation, ahead))
       return rotationRefusal({ ...move, observation: undefined }, facts);
-    const limits = blocker === found ? limitsOf(blocker, observation, facts) : [];
-    const first = await waysAround(blocker, limits, { move, facts, observation });
-    return { reason: blocker.reason, message: blocker.message, first, isPreflight: blocker === found, limits };
+    return blockerRefusal(blocker, blocker === found, { move, facts, observation });
   }
   const logged = await loggedSecretsRefusal(facts, observation);
   if (logged !== undefined) return logged;
   const dead = await deadTokens(facts, observation);
-  return dead && { ...dead, first: orByHand([...(await forDrift({ move, facts, observation })), ...dead.first], '') };
+  if (dead === undefined) return erasedDataRefusal(move, facts, observation);
+  return { ...dead, first: orByHand([...(await forDrift({ move, facts, observation })), ...dead.first], '') };
+}
+
+/** `isOfStart` says that the engine's own preflight finds this blocker too. */
+async function blockerRefusal(blocker: Blocker, isOfStart: boolean, refused: Refused): Promise<Refusal> {
+  const { move, facts, observation } = refused;
+  // The engine waits for a stored operation's preflight and then starts, so it must not get one with an open question.
+  const isStored = move.operation.metadata.uid !== DRAFT_UID;
+  const erased = isOfStart && isStored ? await erasedDataRefusal(move, facts, observation) : undefined;
+  if (erased && pendingRetirements(move.operation).length > 0) return erased;
+  const limits = isOfStart ? limitsOf(blocker, observation, facts) : [];
+  const first = await waysAround(blocker, limits, refused);
+  return { reason: blocker.reason, message: blocker.message, first, isPreflight: isOfStart && !erased, limits };
 }
 
 /**

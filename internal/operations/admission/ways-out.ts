@@ -31,7 +31,7 @@ export async function followable(
   waiting: readonly Move['kind'][] = [],
 ): Promise<Followable | undefined> {
   if (move === undefined) return { advice, isMove: false };
-  const refusal = await admit(move, facts);
+  const refusal = await admit(move.kind === 'rotate' ? { ...move, isAdvice: true } : move, facts);
   if (refusal === undefined) return (await isIdle(move, facts)) ? undefined : { advice, isMove: true };
   const trail = [...waiting, move.kind];
   for (const step of refusal.first) {
