@@ -1,8 +1,8 @@
 import { RUN_KINDS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
-import type { PolicyObservation, Tracked } from './model.ts';
+import { type ObservedCluster, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
 import { KIND_OF, ownTargets } from './rivals.ts';
 import { durationMs } from './time.ts';
-import { lastCompleted } from './track.ts';
+import { lastCompleted, track } from './track.ts';
 
 /** The next rotation of one kind. However many runs were missed, one is due. */
 export interface Due {
@@ -15,7 +15,30 @@ export interface Due {
 /** Whether the policy may ever start this kind of rotation on the cluster as it is. */
 export function mayRotate({ policy }: PolicyObservation, { cluster }: Tracked, kind: RunKind): boolean {
   if (ownTargets(policy.spec, cluster.yielded, kind).length === 0) return false;
+  if (cluster.erasures?.[kind] !== undefined) return false;
   return kind !== 'etcdEncryption' || cluster.exportProblem === undefined;
+}
+
+/** Why the policy withholds a rotation from a cluster until its owner acts. */
+export function withheld({ exportProblem, erasures = {} }: ObservedCluster): Verdict | undefined {
+  if (exportProblem) return waiting('ExportRequired', exportProblem);
+  const [erasure] = Object.values(erasures);
+  return erasure ? waiting('RebootErasesData', erasure) : undefined;
+}
+
+/** By cluster, the kinds of rotation that may start next. A canary also rotates whatever is due on the others. */
+export function startableKinds(observation: PolicyObservation): Map<string, RunKind[]> {
+  const { policy, clusters, now } = observation;
+  const all = clusters.map((cluster) => track(observation, cluster));
+  const dueOn = (tracked: Tracked): RunKind[] =>
+    dueRotations(observation, tracked).flatMap(({ kind, at }) => (at <= now ? kind : []));
+  const idle = all.filter(({ operation }) => operation === undefined);
+  return new Map(
+    idle.map((tracked) => {
+      const due = (tracked.cluster.name === policy.spec.rollout.canary ? all : [tracked]).flatMap(dueOn);
+      return [tracked.cluster.name, [...new Set(due)].filter((kind) => mayRotate(observation, tracked, kind))];
+    }),
+  );
 }
 
 /** The next rotation of each kind, earliest first. */

@@ -9,6 +9,7 @@ import type {
   PolicyRun,
   RotationPolicy,
   RotationPolicyStatus,
+  RunKind,
   SeedBundle,
   TalosClusterStatus,
 } from '../../api/v1alpha1/resources/index.ts';
@@ -56,6 +57,8 @@ export interface ObservedCluster {
   readonly kmsKeyChanged?: boolean | undefined;
   /** Why no export would open the cluster's snapshots after the policy has rotated its encryption key. */
   readonly exportProblem?: string | undefined;
+  /** For each kind of rotation that is due, what its reboots would erase, and the ways out. */
+  readonly erasures?: Readonly<Partial<Record<RunKind, string>>> | undefined;
   /** In a pair: whether the cluster is the Active or the Standby, and the name under which it reports to the other. */
   readonly side?: { readonly role: PairRole; readonly member: string } | undefined;
   /** In a pair: the encryption keys on the cluster's nodes, if they could be read. */

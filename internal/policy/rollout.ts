@@ -1,6 +1,6 @@
 import { REQUEST_ANNOTATION, type RunKind } from '../../api/v1alpha1/resources/index.ts';
 import { type Candidate, canaryGate, canaryTurn } from './canary.ts';
-import { dueRotations, mayRotate } from './due.ts';
+import { dueRotations, mayRotate, withheld } from './due.ts';
 import { blocked, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
 import { sideOf } from './pair.ts';
 import { isExposed, mayStart } from './readiness.ts';
@@ -52,8 +52,9 @@ export function rollOut(observation: PolicyObservation, clusters: readonly Track
 
 /** The state of a cluster that has no rotation to start. */
 function idleVerdict(observation: PolicyObservation, tracked: Tracked): Verdict {
-  const { exportProblem, yielded } = tracked.cluster;
-  if (exportProblem) return waiting('ExportRequired', exportProblem);
+  const { yielded } = tracked.cluster;
+  const held = withheld(tracked.cluster);
+  if (held !== undefined) return held;
   const wrong = mayRotate(observation, tracked, 'etcdEncryption') ? wrongKey(observation, tracked) : undefined;
   const conflict = conflictText(yielded);
   return wrong ?? (conflict ? waiting('PolicyConflict', conflict) : UP_TO_DATE);

@@ -7,6 +7,7 @@ import {
   stampConditions,
 } from '../../api/v1alpha1/resources/index.ts';
 import { canaryFailure } from './canary.ts';
+import { withheld } from './due.ts';
 import type { PolicyObservation } from './model.ts';
 import { whyUnreadable } from './readable.ts';
 import { conflictText } from './rivals.ts';
@@ -70,8 +71,10 @@ function ready(
   if (unreadable !== undefined) return not('StandbyCannotRead', unreadable);
   const held = canaryFailure(observation, clusters);
   if (held !== undefined) return not('RolloutStopped', held);
-  const unsaved = observation.clusters.find(({ exportProblem }) => exportProblem);
-  if (unsaved !== undefined) return not('ExportRequired', `${unsaved.name}: ${unsaved.exportProblem}`);
+  for (const cluster of observation.clusters) {
+    const verdict = withheld(cluster);
+    if (verdict !== undefined) return not(verdict.reason, `${cluster.name}: ${verdict.message}`);
+  }
   const shared = observation.clusters.find(({ yielded }) => conflictText(yielded));
   if (shared !== undefined) return not('PolicyConflict', `${shared.name}: ${conflictText(shared.yielded)}`);
   const reason = policy.spec.suspend ? 'Suspended' : 'Scheduled';

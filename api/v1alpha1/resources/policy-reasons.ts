@@ -24,6 +24,8 @@ export const POLICY_REASONS = {
     'The controller could not write an operation, a seed bundle or an export. Fix what the message names; it retries.',
   ExportRequired:
     "The policy skips the encryption key of the controller's own cluster, because no export would open later etcd snapshots. Do what the message says.",
+  RebootErasesData:
+    'The policy skips a rotation that is due, because its reboots would erase a pod or its data. Do what the message says. The other clusters and secrets continue.',
   RoleConflict:
     'Both sides of the pair are Active, or neither is. Check the standby marker on each. If one side is lost for good, delete its report ConfigMap, first where its own policy is and then on this side.',
   KeyCheckMismatch:

@@ -22,7 +22,7 @@ import type { PolicyKeys } from './material.ts';
 /** What a policy reads from a Talos cluster itself. */
 export type LiveFacts = Pick<
   ObservedCluster,
-  'side' | 'keys' | 'matchesSettings' | 'keyReplacedBy' | 'kmsKeyChanged' | 'exportProblem' | 'unavailable'
+  'side' | 'keys' | 'matchesSettings' | 'keyReplacedBy' | 'kmsKeyChanged' | 'exportProblem' | 'erasures' | 'unavailable'
 >;
 
 async function viaKubernetes<T>({ view }: ClusterContext, work: (client: KubeClient) => Promise<T>): Promise<T> {

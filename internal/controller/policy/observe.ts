@@ -7,10 +7,19 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { encryptionKey } from '../../engine/leaks/held.ts';
+import { createLimiter } from '../../engine/reach/limit.ts';
 import { type ClusterContext, createClusterView } from '../../operations/cluster-view.ts';
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
-import { mayStart, type ObservedCluster, type PolicyObservation, type Yielded, yieldedBy } from '../../policy/index.ts';
+import {
+  mayStart,
+  type ObservedCluster,
+  type PolicyObservation,
+  policyProblems,
+  startableKinds,
+  type Yielded,
+  yieldedBy,
+} from '../../policy/index.ts';
 import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
@@ -19,6 +28,7 @@ import { selectsCluster } from '../../store/kubernetes/policies.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import { keyOf } from '../queue.ts';
 import type { PolicyContext } from './context.ts';
+import { mayReboot, readErasures } from './erasures.ts';
 import { compareKmsKey, compareSettings, detectSide, type LiveFacts, liveLayout } from './live.ts';
 import { deriveFor, type PolicyKeys, readMaterial, settingsDigest } from './material.ts';
 import { exportProblem, generatesKey, isOwnCluster } from './own-cluster.ts';
@@ -44,7 +54,28 @@ export async function observePolicy(context: PolicyContext, policy: RotationPoli
       ...(await Promise.all(names.splice(0, CLUSTERS_AT_ONCE).map((name) => observeCluster(context, inputs, name)))),
     );
   }
-  return { ...inputs, clusters, now: context.clock.now() };
+  return withErasures(context, { ...inputs, clusters, now: context.clock.now() });
+}
+
+/** Adds what the reboots of the rotations that are due would erase. That lists pods' files, so it waits until then. */
+async function withErasures(context: PolicyContext, observed: ObservedPolicy): Promise<ObservedPolicy> {
+  const { metadata, spec } = observed.policy;
+  if (spec.suspend || policyProblems(observed).length > 0) return observed;
+  const startable = startableKinds(observed);
+  const inTurn = createLimiter(CLUSTERS_AT_ONCE);
+  const clusters = observed.clusters.map(async (each): Promise<ObservedCluster> => {
+    const kinds = (startable.get(each.name) ?? []).filter((kind) => mayReboot(spec, each.yielded, kind));
+    const cluster = context.clusters.get({ namespace: metadata.namespace, name: each.name });
+    const isBusy = each.operations.some(({ status }) => status.phase !== 'Completed');
+    if (kinds.length === 0 || cluster === undefined || each.unavailable || isBusy) return each;
+    if (!mayStart(each.status, true)) return each;
+    const topic = `erasures ${metadata.uid} ${metadata.generation} ${kinds}`;
+    const facts = await inTurn(() =>
+      askOnce(context, cluster, topic, (live) => readErasures(live, spec, each.yielded, kinds)),
+    );
+    return { ...each, ...facts };
+  });
+  return { ...observed, clusters: await Promise.all(clusters) };
 }
 
 async function readInputs({ client }: PolicyContext, policy: RotationPolicy): Promise<Inputs> {

@@ -119,7 +119,7 @@ function problemOn(
   selecting: Selecting,
   now: number,
 ): { reason: string; message: string } | undefined {
-  if (entry.state === 'Blocked' || entry.reason === 'ExportRequired') return entry;
+  if (entry.state === 'Blocked' || ['ExportRequired', 'RebootErasesData'].includes(entry.reason)) return entry;
   const overdue = whyOverdue(policy, entry, now);
   if (overdue !== undefined) return { reason: 'RotationOverdue', message: overdue };
   const conflict = conflictText(yieldedOn(selecting, policy, entry));
