@@ -14,7 +14,7 @@ import { STEPS } from './steps/index.ts';
 
 /** The cluster to verify, wherever its state is stored. */
 export interface LaneTarget
-  extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints' | 'operations' | 'setPaused'> {
+  extends Pick<LaneContext, 'acceptLosses' | 'audit' | 'bundle' | 'changeEndpoints' | 'operations' | 'setPaused'> {
   readonly kind: 'directory' | 'controller';
   /** The arguments that make `ichor` work on this cluster. */
   readonly selection: readonly string[];
@@ -41,7 +41,7 @@ export async function laneOn(
   target: LaneTarget,
   run: LaneRun,
 ): Promise<{ readonly report: LaneReport; readonly files: readonly string[] }> {
-  const { audit, bundle, changeEndpoints, operations, setPaused, selection, readContext } = target;
+  const { acceptLosses, audit, bundle, changeEndpoints, operations, setPaused, selection, readContext } = target;
   const { reports, ask, say, clock, command, killController, cluster, interrupted } = run;
   const secrets = [await bundle()];
   await makeFolder(reports);
@@ -57,6 +57,7 @@ export async function laneOn(
     interrupted,
     controller: target.kind === 'controller' ? { kill } : undefined,
     clock,
+    acceptLosses,
     audit,
     bundle,
     changeEndpoints,

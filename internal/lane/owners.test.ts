@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { aLane } from '../../test/builders/lane.ts';
 import { anOperation } from '../../test/builders/rotation.ts';
 import { createChecks } from './checks.ts';
+import { acceptLosses } from './owners.ts';
 import { handOff } from './steps/hand-off.ts';
 
 const VAULT = 'vault/StatefulSet/vault';
@@ -63,4 +64,14 @@ it('skips the others once a workload that has gone is no longer listed', async (
 
 it.each([{ reason: 'RestartingWorkloads' }, { paused: true }])('skips nothing with %o', async (state) => {
   expect(await run([{ awaited: [VAULT], ...state }])).toEqual({ skips: [], said: [], reported: undefined });
+});
+
+it('reports the pods that it gives up before a rotation that reboots', async () => {
+  const pods = 'monitoring/prometheus-0 (emptyDir db)';
+  const { context } = aLane(async () => 0, { acceptLosses: async () => pods });
+  const checks = createChecks();
+
+  await acceptLosses(context, checks);
+
+  expect(Object.values(checks.figures)).toEqual([pods]);
 });

@@ -5,7 +5,16 @@ import { lastLine } from './ichor.ts';
 import type { LaneContext } from './model.ts';
 
 const LOOK_MS = 2_000;
+const ERASED = 'annotated as safe to evict, and erased by a reboot';
 const LEFT = 'not restarted, and may have lost API access';
+
+/** Lets a rotation of the etcd CA start, although its reboots erase some pods or their data, and reports those. */
+export async function acceptLosses(context: LaneContext, checks: Checks): Promise<void> {
+  const pods = await context.acceptLosses();
+  if (pods === undefined) return;
+  checks.figure(ERASED, pods);
+  context.say(`  warning: ${ERASED}: ${pods}`);
+}
 
 /**
  * Runs `work`, and skips each workload for whose owner its rotation waits. The block names them, and not the plan,

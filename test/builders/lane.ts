@@ -63,6 +63,7 @@ export function aLane(
     clock,
     audit: async () => [...world.trail],
     operations: async () => [],
+    acceptLosses: async () => undefined,
     setPaused: async (_operation, paused) => {
       world.paused = paused;
     },

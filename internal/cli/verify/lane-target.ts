@@ -5,6 +5,10 @@ import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
 import { readAudit } from '../../lane/audit.ts';
 import { endpointsInTalosconfig } from '../../lane/endpoints.ts';
 import type { LaneTarget } from '../../lane/lane.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
+import { draftOperation } from '../../operations/operations.ts';
+import { specOf } from '../../operations/request.ts';
+import { acceptLosses } from '../../operations/workloads/reboot-losses.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
 import { type Invocation, text } from '../command.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
@@ -25,8 +29,17 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
     const talosconfig = await (kind === 'directory' ? store.readTalosconfig() : readFile(path, 'utf8'));
     return selectContext(parseTalosconfig(talosconfig, path), path, undefined);
   }
-  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'readProxies' | 'bundle' | 'operations' | 'setPaused'> = {
+  const common: Omit<LaneTarget, 'selection' | 'audit' | 'changeEndpoints'> = {
     kind,
+    async acceptLosses() {
+      const { clock } = invocation.environment;
+      // Earlier steps have replaced the credentials, so this takes new connections.
+      using view = createClusterView({ store, connections: await invocation.environment.connections(), clock });
+      return await acceptLosses(
+        view,
+        await view.observe(draftOperation(specOf({ command: 'rotate', targets: ['etcd'] }), clock.now())),
+      );
+    },
     readContext,
     async readProxies() {
       const access = await store.access();

@@ -2,6 +2,7 @@ import { messageOf } from '../../../pkg/errors/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { Checks } from '../checks.ts';
 import type { LaneContext, Step } from '../model.ts';
+import { acceptLosses } from '../owners.ts';
 import { checkEnd, planesOf, rebootArgs, rotateArgs } from '../rotate.ts';
 import { collectSnapshot, openSnapshot } from '../snapshot.ts';
 import { rotateEtcd } from './etcd-samples.ts';
@@ -15,9 +16,11 @@ import { checkSecondCa, checkTrustFiles } from './trust-files.ts';
 export const etcd: Step = {
   id: 'etcd',
   title: 'Rotate only the etcd CA',
-  disturbs: 'reboots every control plane two or three times, one at a time, each after a drain',
+  disturbs:
+    'reboots every control plane two or three times, one at a time, each after a drain, which erases the emptyDirs and bare pods there',
   needs: ['before'],
   async run(context, checks) {
+    await acceptLosses(context, checks);
     const rotated = await rotateEtcd(context, [...rotateArgs(['etcd'], 'never'), ...rebootArgs(context)]);
     const what = 'no credentials are handed over (AwaitingCredentials is skipped)';
     const stages = [...new Set(rotated.trail.map((line) => line.stage))];

@@ -3,6 +3,7 @@ import type { Checks } from '../checks.ts';
 import { hasProgress, type IchorRun, lastLine } from '../ichor.ts';
 import { type LaneContext, NotDone, type Step } from '../model.ts';
 import { checkNoneUnderWay } from '../operations.ts';
+import { acceptLosses } from '../owners.ts';
 import { readUntil } from '../patience.ts';
 import type { Machine } from '../readings.ts';
 import { checkWhole, isSent, planesOf } from '../rotate.ts';
@@ -23,12 +24,14 @@ const ROTATE = ['cluster', 'rotate', '--only', 'etcd,talos', '--restart-policy',
 export const interrupted: Step = {
   id: 'interrupted',
   title: 'Kill ichor twice during the first reboot for a new etcd and Talos CA, then abort the rotation',
-  disturbs: 'drains and reboots at least one control plane, and kills ichor with SIGKILL meanwhile',
+  disturbs:
+    'drains and reboots at least one control plane, which erases the emptyDirs and bare pods there, and kills ichor with SIGKILL meanwhile',
   needs: ['before'],
   async run(context, checks) {
     if (context.controller !== undefined && context.controller.kill === undefined) {
       throw new NotDone('needs --kill-controller');
     }
+    await acceptLosses(context, checks);
     const before = await Promise.all(planesOf(context).map((machine) => readPlane(context, machine)));
     const { result, watched } = await whileWatching(context, () => killTwice(context, checks));
     checkOneDown(context, checks, watched);
