@@ -2,6 +2,7 @@ import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import { type Context, firstAnswer, isKnown, waitedSince } from './context.ts';
 import { type Decision, updateStatus, waitFor, waitOut } from './decision.ts';
 import { hold } from './hold.ts';
+import { clockText } from './wall-time.ts';
 
 type InFlight = CaRotationStatus['inFlight'][number];
 
@@ -53,7 +54,7 @@ function settle(context: Context, call: InFlight): Decision | undefined {
 export function awaitLostReply(context: Context, call: InFlight): Decision {
   const answers = context.observation.machines.some((each) => each.name === call.machine && isKnown(each));
   const end = landsUntil(context, call);
-  const left = `${Math.ceil((end - context.observation.now) / 1_000)} s, until ${new Date(end).toISOString().slice(11, 19)} UTC`;
+  const left = `${Math.ceil((end - context.observation.now) / 1_000)} s, until ${clockText(end)}`;
   const what = `the reply of ${call.machine} to ${call.call} was lost${answers ? '' : ', and it does not answer'}`;
   const message = `${what}; waiting ${left}, when the call can no longer take effect`;
   return waitFor({ reason: 'NotQuiescent', message, machines: [call.machine] });

@@ -14,3 +14,8 @@ export function wallTime({ now, aheadMs = 0 }: OperationMoment): number {
 export function wallDate(moment: OperationMoment): string {
   return new Date(wallTime(moment)).toISOString();
 }
+
+/** A time of day for a message. The web UI shows it in the browser's zone. */
+export function clockText(time: number): string {
+  return `${new Date(time).toISOString().slice(11, 19)} UTC`;
+}

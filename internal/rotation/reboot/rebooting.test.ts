@@ -8,7 +8,9 @@ import {
   wasTold,
   withoutSubject,
 } from '../../../test/builders/rotation.ts';
+import { DEFAULT_SETTINGS } from '../context.ts';
 import { decide } from '../decide.ts';
+import { reportText } from '../report-text.ts';
 
 const OURS = { cordoned: true, cordonedByUs: true };
 const GONE = {
@@ -166,8 +168,26 @@ describe('a requested reboot that has not happened', () => {
       kind: 'wait',
       reason: 'RebootingEtcd',
       message: 'cp2 still reports boot boot-1',
+      awaits: 'waiting for cp2 to shut down; Ichor will request the reboot again after 12:00:01 UTC',
       recheckAfterMs: 1500,
     });
+  });
+
+  it('is shown with the time of the next request, which follows the settings', () => {
+    const seen = asked(10);
+    const decision = decide(seen, { ...DEFAULT_SETTINGS, rebootRetryMs: 90_000 });
+
+    expect(reportText(decision, seen).message).toMatch(/^waiting for cp2 to shut down; .* again after 12:01:20 UTC$/);
+  });
+
+  it('promises no request that a pause or the deadline will prevent', () => {
+    const seen = asked(10);
+    const { status } = seen.operation;
+    const caRotation = { ...status.caRotation, etcdRebootSince: ago(1_100) };
+    const nearlyOverdue = { ...seen, operation: { ...seen.operation, status: { ...status, caRotation } } };
+
+    for (const each of [nearlyOverdue, asked(10, {}, { paused: true })])
+      expect(reportText(decide(each), each).message).toBe('waiting for cp2 to shut down');
   });
 
   it('is retried only after another drain if someone uncordoned the node', () => {

@@ -21,6 +21,7 @@ import type { MachineObservation } from '../observation.ts';
 import { isServing } from '../restart.ts';
 import { withoutCutOff } from '../track.ts';
 import { awaitedText } from '../wait-wording.ts';
+import { clockText } from '../wall-time.ts';
 import { rebootEffect } from './roll.ts';
 
 const MARKER_GONE: StatusPatch = {
@@ -93,6 +94,17 @@ function wasAskedAgain({ status }: Context): boolean {
   return status.etcdRebootSince === undefined || status.etcdRestartedAt !== status.etcdRebootSince;
 }
 
+/** The request may never have left a process that was killed, so the wait says when it is sent again. */
+function shutdownText(context: Context, { name }: KnownMachine): string {
+  const { status, settings, observation } = context;
+  const waiting = `waiting for ${name} to shut down`;
+  const askedAt = Date.parse(status.etcdRestartedAt ?? '');
+  const dueAt = askedAt + settings.rebootRetryMs;
+  const blocksFirst = wasAskedAgain(context) && isOverdue({ ...context, observation: { ...observation, now: dueAt } });
+  if (Number.isNaN(dueAt) || blocksFirst || observation.operation.spec.paused) return waiting;
+  return `${waiting}; Ichor will request the reboot again after ${clockText(dueAt)}`;
+}
+
 /** Handles a node whose boot ID has not changed: waits, then repeats the reboot request if the same gates pass. */
 function sameBoot(context: Context, machine: KnownMachine): Decision {
   const message = `${machine.name} still reports boot ${context.status.etcdRebootBootID}`;
@@ -100,7 +112,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     return blockedBy({ reason: 'RebootOverdue', message: `${message}; expected another one` });
   }
   if (settledSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
-    return waitFor({ reason: 'RebootingEtcd', message });
+    return waitFor({ reason: 'RebootingEtcd', message, awaits: shutdownText(context, machine) });
   }
   if (context.observation.operation.spec.paused) {
     return waitFor({ reason: 'PausedByUser', message: `paused; ${message}` }, 5_000);
