@@ -181,10 +181,10 @@ function forOldEtcd(context: Context): Remedy[] {
   if (!mayReboot(context.targets) || planes.every(hasHealthyEtcd)) return [];
   return planes
     .filter((machine) => startedTooEarly(context, machine))
-    .map(({ name: node }) => ({
+    .map(({ name: node, address }) => ({
       action: 'reboot',
       node,
-      description: `etcd on ${node} started with old CAs and may refuse other members. Reboot ${node} with talosctl reboot. etcd may lack quorum until it is back.`,
+      description: `etcd on ${node} started with old CAs and may refuse other members. Reboot ${node} with talosctl reboot --nodes ${address}. etcd may lack quorum until it is back.`,
     }));
 }
 
@@ -230,9 +230,9 @@ function needsBoot(context: Context, node: KnownMachine): boolean {
 
 /** The remedy that reboots a node. */
 function reboot(context: Context, machine: MachineObservation, why: string = ''): Remedy {
-  const { name: node } = machine;
+  const { name: node, address } = machine;
   const cost = rebootCostsQuorum(context, machine) ? ' The Kubernetes API is unavailable until it is back.' : '';
-  const description = `${why}Reboot ${node} with talosctl reboot, so that its services load their current certificates and keys.${cost}`;
+  const description = `${why}Reboot ${node} with talosctl reboot --nodes ${address}, so that its services load their current certificates and keys.${cost}`;
   return { action: 'reboot', node, description };
 }
 
