@@ -143,7 +143,7 @@ export function operationMessage(
     late:
       isNodeDown ||
       (['Running', 'Abandoning'].includes(standing.state) && hasCause(status)) ||
-      (standing.state === 'ActionRequired' && downAtHandOff(status) !== undefined),
+      (standing.state === 'ActionRequired' && stop === undefined && downAtHandOff(status) !== undefined),
     handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
     handoffComplete: isHandOffComplete(operation),
     abortWarning: pageText(abortWarning(operation, store?.directory) ?? '', page),

@@ -76,17 +76,20 @@ export function createDirectoryFleet(
     const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
     // The nodes are read only while the UI is open, so the cached state may be too old to show as current.
     const isOld = clock.monotonic() - surveyedAt > BELIEVED_MS;
+    const activeOperation = activeOperationOf(operations, stop);
+    // The reading may be older than the start of a process, and a hand-off needs no process.
+    const lacksProcess =
+      stop !== undefined && (activeOperation?.state !== 'ActionRequired' || found.next !== undefined);
     return {
       namespace: '',
       name,
       ...found,
-      // The reading may be older than the start of a process.
       findings: found.findings.filter(
-        ({ kind, operation }) => stop || kind !== 'Unfinished' || operation === undefined,
+        ({ kind, operation }) => lacksProcess || kind !== 'Unfinished' || operation === undefined,
       ),
       ...(isOld && { checkedAt: undefined }),
       materials: await readMaterials(store),
-      activeOperation: activeOperationOf(operations, stop),
+      activeOperation,
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
       // A cluster directory has nothing to approve, because only the controller runs RotationPolicies.
       pendingApprovals: [],

@@ -66,3 +66,61 @@ it.each([
   expect(given(before)).toMatchObject({ state, remedies });
   expect(given(after)).toMatchObject({ state: 'Running', message, advice: '', remedies: [] });
 });
+
+describe('an operation that no process runs', () => {
+  const stop = { message: 'No process is running this operation.', advice: 'Resume it.' };
+  const waiting = anOperation({ stage: 'AwaitingCredentials', annotations: { [HANDOFF_ANNOTATION]: '' } });
+  const annotations = { [HANDOFF_ANNOTATION]: handoffToken(waiting.status.caRotation) };
+
+  it.each(['AwaitingCredentials', 'StageProved'])('asks for its hand-off, if it was left there in %s', (reason) => {
+    expect(operationStanding(withStatus(waiting, { reason, message: 'cp2 is unreachable' }), stop)).toMatchObject({
+      state: 'ActionRequired',
+      reason: 'AwaitingCredentials',
+      message: expect.stringMatching(/continues when you complete the hand-off$/),
+    });
+  });
+
+  it.each([
+    ['is not at the hand-off', anOperation({ stage: 'Accepting' })],
+    ['has had its hand-off', { ...waiting, metadata: { ...waiting.metadata, annotations } }],
+    ['is being aborted', anOperation({ stage: 'AwaitingCredentials', deleted: true })],
+    ['is blocked', withStatus(waiting, { phase: 'Paused', reason: 'EtcdAlarm' })],
+  ])('is to be resumed if it %s', (_, operation) => {
+    expect(operationStanding(operation, stop)).toMatchObject({ state: 'Stopped', ...stop });
+  });
+});
+
+describe('a pause that the status does not show', () => {
+  const paused = { state: 'Paused', reason: 'PausedByUser' };
+
+  it.each(['ApplyingConfiguration', 'MachineUnknown', 'AwaitingCredentials'])('replaces the step %s', (reason) => {
+    const operation = withStatus(anOperation({ paused: true }), { reason, message: 'waiting for cp2' });
+
+    expect(operationStanding(operation)).toEqual({
+      ...paused,
+      message: 'paused; nothing more changes until you resume',
+      advice: '',
+      remedies: [],
+    });
+  });
+
+  it('names a reboot that is not over', () => {
+    const rebooting = anOperation({ paused: true, status: { etcdRebooting: 'cp2' } });
+
+    expect(operationStanding(withStatus(rebooting, { message: 'waiting for cp2 to boot' }))).toMatchObject({
+      ...paused,
+      message: 'paused; the reboot of cp2 is not over: waiting for cp2 to boot',
+    });
+  });
+
+  it('keeps the remedies of a block', () => {
+    const remedies = [{ action: 'power-on', description: 'Power on cp2.' }];
+    const block = { phase: 'Paused', reason: 'RebootOverdue', message: 'cp2 is late', remedies };
+
+    expect(operationStanding(withStatus(anOperation({ paused: true }), block))).toMatchObject({
+      ...paused,
+      message: 'paused; cp2 is late',
+      remedies,
+    });
+  });
+});

@@ -37,10 +37,8 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
   if (status.phase === 'Pending' && isRefused(operation)) return { ...stored, state: 'Refused' };
   if (status.phase === 'Pending' && remedies.length > 0) return { ...stored, state: 'Queued' };
-  if (spec.paused && !isAbandoning)
-    return { ...stored, ...(isHandOffComplete(operation) && { message: pausedText(operation) }), state: 'Paused' };
-  if (stop !== undefined)
-    return { message: stop.message, advice: stop.advice, state: 'Stopped', reason: 'Stopped', remedies: [] };
+  if (spec.paused && !isAbandoning) return { ...whilePaused(operation, stored), state: 'Paused' };
+  if (stop !== undefined) return whileStopped(operation, stop);
   if (reason === 'ForeignOperation' && subjectOf(status).admittedBehind !== undefined && status.phase === 'Pending')
     return { ...stored, advice: '', state: 'Queued' };
   if (isBlocked(operation)) return { ...stored, state: 'Blocked' };
@@ -52,6 +50,32 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
     ...(!needsAdvice(status) && { advice: '' }),
     state: ['AwaitingCredentials', 'WaitingApproval'].includes(status.reason) ? 'ActionRequired' : 'Running',
   };
+}
+
+type Words = Omit<Standing, 'state'>;
+
+/**
+ * The words for a paused operation. Its status describes the step before the pause until the engine has seen it, and
+ * the engine still follows a reboot to its end.
+ */
+function whilePaused(operation: TalosOperation, stored: Words): Words {
+  const { reason, message, caRotation } = operation.status;
+  const paused = { reason: 'PausedByUser', message: pausedText(operation), advice: '', remedies: [] };
+  if (reason === 'PausedByUser') return isHandOffComplete(operation) ? { ...stored, message: paused.message } : stored;
+  if (isBlocked(operation)) return { ...stored, reason: paused.reason, message: `paused; ${message}` };
+  const { etcdRebooting: node } = caRotation;
+  return node === undefined ? paused : { ...paused, message: `paused; the reboot of ${node} is not over: ${message}` };
+}
+
+/** The words for an operation that no process runs. The hand-off needs none, and completing it starts one. */
+function whileStopped(operation: TalosOperation, { message, advice }: Stop): Standing {
+  const { metadata, status } = operation;
+  const isAtHandOff = status.stage === 'AwaitingCredentials' && metadata.deletionTimestamp === undefined;
+  if (!isAtHandOff || isHandOffComplete(operation) || isBlocked(operation))
+    return { message, advice, state: 'Stopped', reason: 'Stopped', remedies: [] };
+  // The stored message may name a node that has come back since.
+  const ready = 'the new talosconfig and kubeconfig are ready; the rotation continues when you complete the hand-off';
+  return { message: ready, advice: '', state: 'ActionRequired', reason: 'AwaitingCredentials', remedies: [] };
 }
 
 /** What the user has done that the status still asks for, because the engine has not seen it yet. */
