@@ -35,6 +35,8 @@ const REBOOT_STEP: OwnerStep = {
   command: 'config apply',
 };
 
+const ABORTED_EARLY = 'aborted the operation before it had changed anything';
+
 /** An abort that has finished, according to the audit trail. */
 export interface PastAbort {
   readonly name: string;
@@ -49,7 +51,7 @@ export async function readAborts(store: ClusterStore): Promise<PastAbort[]> {
   // An operation that is deleted before the engine has taken it has only the user's entry. Any step overrides that.
   const unstarted = entries
     .filter((entry) => isUserAction(entry) && entry.stage === 'Pending' && entry.message.endsWith(DELETED))
-    .map((entry) => ({ ...entry, effect: 'abandon', message: `${entry.message} before it had changed anything` }));
+    .map((entry) => ({ ...entry, effect: 'abandon', message: entry.message.replace(DELETED, ABORTED_EARLY) }));
   const steps = [...unstarted, ...entries.filter((entry) => !isUserAction(entry))];
   const ends = [...new Map(steps.map((entry) => [entry.operation, entry])).values()]
     .filter(({ effect, outcome }) => effect === 'abandon' && outcome === 'ok')

@@ -43,7 +43,8 @@ async function deleteFrom(invocation: Invocation, cluster: OpenedTarget): Promis
   using view = createClusterView(ports);
   const asking = { ...ports, view, commandText: remedyCommands(invocation, cluster) };
   await checkAdmitted({ kind: 'abort', operation }, asking);
-  const undoing = isRepair(operation.spec) ? '' : ' and roll it back';
+  const isUnstarted = operation.status.stage === 'Pending';
+  const undoing = isRepair(operation.spec) || isUnstarted ? '' : ' and roll it back';
   const question = isUnderWay(operation)
     ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
     : `Delete the completed operation ${name}?`;
@@ -51,7 +52,8 @@ async function deleteFrom(invocation: Invocation, cluster: OpenedTarget): Promis
   if (warning !== undefined) output.say(warning);
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
   if ((await requestDeletion(asking, name)) === 'deleted') {
-    await output.result({ operation: name, deleted: true }, `${name} deleted`);
+    const how = isUnstarted ? 'was aborted before it had changed anything' : 'deleted';
+    await output.result({ operation: name, deleted: true }, `${name} ${how}`);
     return 'ok';
   }
   if (cluster.kind === 'controller') return await rollBack(invocation, cluster, operation);

@@ -311,7 +311,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     await tab.confirm('Abort');
     await tab.see('The abort is complete');
     await tab.page.reload();
-    await tab.see('deleted the operation before it had changed anything');
+    await tab.see('aborted the operation before it had changed anything');
     expect(tab.problems).toEqual([]);
   });
 

@@ -37,7 +37,9 @@ describe('with the controller', () => {
     exited(await ichor('operation pause folder'), 'not-found');
 
     await operations.create(name, { spec: WAITING });
-    expect(exited(await ichor(`operation abort ${name} --yes`))).toContain(`${name} deleted`);
+    expect(exited(await ichor(`operation abort ${name} --yes`))).toContain(
+      `${name} was aborted before it had changed anything`,
+    );
     expect(exited(await ichor(`operation abort ${name} --yes`))).toContain('first was aborted');
   });
 
