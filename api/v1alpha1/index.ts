@@ -66,6 +66,7 @@ export {
   tracksOf,
   withRotationDefaults,
 } from './operation-type.ts';
+export { QUORUM_LOST } from './quorum.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
 export {
   adviceText,

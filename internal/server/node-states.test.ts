@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { ago, anOperation, wasTold } from '../../test/builders/rotation.ts';
 import type { NodeOverview } from '../operations/fleet/fleet.ts';
-import { gridOf, presentNodes } from './node-states.ts';
+import { gridOf, presentNodes, withFindings } from './node-states.ts';
 
 const STOP = { message: 'No process is running this operation.', advice: '' };
 
@@ -47,4 +47,38 @@ it('a node that went down at a hand-off is back by a reading, if no process has 
 
   expect(problems(reading(0), [operation], undefined)).toEqual(['', 'Unreachable', '']);
   expect(problems(reading(0), [operation], STOP)).toEqual(['', '', '']);
+});
+
+describe("the cluster's findings", () => {
+  const unknown = reading(0).map((node) => ({ ...node, problem: 'Unknown' }));
+  const about = (node: string, kind: string, message: string) => ({ kind, message, nodes: [node] });
+
+  it('give each control plane its fault while etcd has no quorum', () => {
+    const findings = [
+      { kind: 'NotReady', message: 'etcd has lost quorum' },
+      about('cp3', 'NotReady', 'cp3 is unreachable'),
+      about('cp2', 'NotReady', 'etcd on cp2 is not running'),
+    ];
+
+    expect(problems(withFindings(unknown, findings), [], undefined)).toEqual([
+      'Unknown',
+      'etcd on cp2 is not running',
+      'Unreachable',
+    ]);
+  });
+
+  it('tell a node that differs from the bundle from one that is not ready', () => {
+    const findings = [
+      about('cp1', 'Drift', 'cp1, talos-token: old'),
+      about('cp2', 'Drift', 'cp2, talos-token: old'),
+      about('cp3', 'RebootRequired', 'cp3 needs a reboot'),
+      about('cp2', 'NotReady', 'cp2 is not Ready'),
+    ];
+
+    expect(problems(withFindings(reading(0), findings), [], undefined)).toEqual([
+      'Drift',
+      'cp2 is not Ready',
+      'Reboot required',
+    ]);
+  });
 });

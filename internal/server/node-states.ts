@@ -1,8 +1,9 @@
-import { isBeingAborted, isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
-import type { NodeOverview } from '../operations/fleet/fleet.ts';
+import { isBeingAborted, isRepair, QUORUM_LOST, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { ClusterOverview, NodeOverview } from '../operations/fleet/fleet.ts';
 import { isUnderWay } from '../operations/operations.ts';
 import type { Stop } from '../operations/status/progress.ts';
 import { type Cell, type ProgressTable, progressTable, type TableNode } from '../operations/status/progress-table.ts';
+import { unreachableText } from '../operations/status/quorum.ts';
 
 // There are two sources for the state of a node: its last reading, and the status of an operation. The newer one wins.
 
@@ -57,6 +58,30 @@ export function gridOf(
     ...table,
     nodes: table.nodes.map((node, row) => ({ ...node, cells: node.cells.map((cell) => settled(cell, row)) })),
   };
+}
+
+/**
+ * The nodes with what the cluster's findings say about them. Without a quorum Kubernetes lists no Node, so only the
+ * findings know their faults. A node that merely differs from the bundle is not called unready.
+ */
+export function withFindings(nodes: readonly NodeOverview[], findings: ClusterOverview['findings']): NodeOverview[] {
+  const isQuorumLost = findings.some(({ message }) => message === QUORUM_LOST);
+  const byNode = Map.groupBy(findings, ({ nodes: names }) => names?.[0]);
+  return nodes.map((node) => {
+    const own = (wanted: string) => byNode.get(node.name)?.find(({ kind }) => kind === wanted)?.message;
+    const [fault, difference] = [
+      own('NotReady'),
+      (own('Drift') && 'Drift') || (own('RebootRequired') && 'Reboot required'),
+    ];
+    if (!(fault && isQuorumLost) && !difference) return node;
+    const unreachable = fault === unreachableText(node.name);
+    return {
+      ...node,
+      problem: unreachable ? 'Unreachable' : (fault ?? difference ?? ''),
+      unreachable,
+      readAt: undefined,
+    };
+  });
 }
 
 const ACTIVITIES: Readonly<Partial<Record<Cell, string>>> = {

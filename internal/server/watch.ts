@@ -11,7 +11,7 @@ import type {
 import { type ClusterOverview, type FleetCluster, newestFirst } from '../operations/fleet/fleet.ts';
 import { abortedOperations, orAborted } from './aborted.ts';
 import { clusterMessage, detailedCluster, detailedMessage, operationMessage, type Surroundings } from './messages.ts';
-import { presentNodes } from './node-states.ts';
+import { presentNodes, withFindings } from './node-states.ts';
 import { type Related, relatedTo } from './related.ts';
 
 const OPERATION_POLL_MS = 200;
@@ -68,7 +68,7 @@ export async function* watchCluster(
     if (listed?.names !== names) listed = { names, aborted: await abortedOperations(cluster, operations) };
     yield {
       cluster: detailedCluster(overview, cluster.selection),
-      nodes: presentNodes(nodes, operations, stop),
+      nodes: presentNodes(withFindings(nodes, overview.findings), operations, stop),
       operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)),
       aborted: listed.aborted,
     };

@@ -1,4 +1,4 @@
-import type { Assessment } from '../../../api/v1alpha1/index.ts';
+import { type Assessment, QUORUM_LOST } from '../../../api/v1alpha1/index.ts';
 import { type BelievedStatus, believedStatus, type ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
@@ -124,7 +124,9 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
   const hasMore = isExplained && findings.some(({ detail, causedBy }) => detail ?? causedBy);
   const isOutdated = findings.some(({ kind }) => kind === 'StoreOutdated');
   const isDriftElsewhere = drift.length === 0 && (isOutdated || findings.some(({ kind }) => kind === 'Drift'));
-  const unnamed = isOutdated ? '(no control plane could be read with this bundle)' : '(no control plane is reachable)';
+  const lacksQuorum = findings.some(({ message }) => message === QUORUM_LOST);
+  const unread = lacksQuorum ? `(${QUORUM_LOST})` : '(no control plane is reachable)';
+  const unnamed = isOutdated ? '(no control plane could be read with this bundle)' : unread;
   return [
     `cluster ${cluster ?? unnamed} in ${location}`,
     ...(pair ? [`pair ${pair.policy}: role ${pair.role}, revision ${pair.revision}`] : []),

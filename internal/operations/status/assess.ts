@@ -6,6 +6,8 @@ import { outdatedText } from '../recovery/outdated-store.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
 import { operationStanding } from './progress.ts';
 
+export const INCOMPLETE = 'the list of nodes is incomplete';
+
 const LEFT_OUT = ', and was left out of the last rotation';
 
 /** The findings for a cluster. Every status, check, condition and summary shows this. */
@@ -56,7 +58,9 @@ function nodeFindings(nodes: Compared): Finding[] {
       ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated, nodes.unordered), targets: [...outdated] }]
       : []),
     ...exposureFindings(exposed),
-    ...drift.map(({ line }): Finding => ({ kind: 'Drift', message: line })),
+    ...drift.map(
+      ({ line, machine }): Finding => ({ kind: 'Drift', message: line, ...(machine && { nodes: [machine] }) }),
+    ),
     ...(nodes.revived ?? []).map((target): Finding => {
       const message = `the bundle and the control planes are back on a ${target} secret that a rotation replaced`;
       return { kind: 'Drift', message, targets: [target] };
@@ -76,6 +80,6 @@ function nodeFindings(nodes: Compared): Finding[] {
     ...unread.flatMap((name) =>
       each('Unreadable', [name], `could not be checked${leftOut?.nodes.includes(name) ? LEFT_OUT : ''}`),
     ),
-    ...(incomplete === undefined ? [] : [{ kind: 'Unreadable' as const, message: 'the list of nodes is incomplete' }]),
+    ...(incomplete === undefined ? [] : [{ kind: 'Unreadable' as const, message: INCOMPLETE }]),
   ];
 }

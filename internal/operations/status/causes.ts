@@ -6,6 +6,7 @@ import {
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { MachineObservation, UnknownWhy } from '../../rotation/observation.ts';
+import { INCOMPLETE } from './assess.ts';
 import type { Compared } from './facts.ts';
 
 /** The errors behind the findings. */
@@ -76,6 +77,8 @@ function causeOf(
   }
   if (finding.kind !== 'Unreadable') return undefined;
   if (outdated.includes('talos') && (name === undefined || untrusted.includes(name))) return 'StoreOutdated';
+  if (name === undefined && nodes.etcd?.some(({ kind }) => kind === 'quorum') && finding.message === INCOMPLETE)
+    return 'NotReady';
   return name !== undefined && all.some((each) => blockOf(each, errors).node === name) ? 'Blocked' : undefined;
 }
 

@@ -70,6 +70,22 @@ describe('the findings about etcd and the API servers', () => {
     expect(beside({ ...plane('cp2'), apiServer: SILENT, address }).advice).toContain(`-n ${address} containers`);
   });
 
+  it('begin with the loss of quorum, and name every control plane that is down', () => {
+    const down = (name: string, running: boolean) =>
+      plane(name, { talos: { etcdService: { running, healthy: false } }, apiServer: 'failing: etcd' });
+    const off = plane('cp3', { unknown: 'unreachable' });
+    const messages = (...machines: MachineObservation[]) => judged(machines).findings.map(({ message }) => message);
+
+    expect(messages(down('cp1', true), down('cp2', false), off)).toEqual([
+      'etcd has lost quorum',
+      'cp3 is unreachable',
+      expect.stringMatching(/^etcd on cp1 is running but not healthy/),
+      expect.stringMatching(/^etcd on cp2 is not running/),
+    ]);
+    for (const machines of [[plane('cp1'), down('cp2', false), plane('cp3')], [down('cp1', false)], [off, off, off]])
+      expect(messages(...machines)).not.toContain('etcd has lost quorum');
+  });
+
   it('lead to a restore only if no API server is ready', () => {
     const unready = (name: string) => plane(name, { apiServer: 'failing: informer-sync' });
 

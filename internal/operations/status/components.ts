@@ -8,23 +8,25 @@ import { wrongLabels } from '../../rotation/membership/role-labels.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import type { Components, EtcdFault } from './facts.ts';
+import { quorumFaults } from './quorum.ts';
 
 /**
  * The faults of etcd, the API servers and the Nodes, from the readings that the gates use. A node that cannot be read
- * has its own finding, and an API server is not blamed for the etcd member that it depends on.
+ * has its own finding, and an API server is not blamed for the etcd member that it depends on. If no Node
+ * could be listed, only etcd is judged, on the `endpoints`.
  */
-export function componentsOf(observation: Observation): Components {
-  const known = observation.machines.filter(isKnown);
-  const etcd = etcdFaults(observation, known.filter(runsSettledEtcd));
+export function componentsOf(observation: Observation, endpoints?: readonly MachineObservation[]): Components {
+  const machines = endpoints ?? observation.machines;
+  const known = machines.filter(isKnown);
+  const faults = etcdFaults(observation, known.filter(runsSettledEtcd));
+  const etcd = faults.length > 0 ? [...quorumFaults(machines), ...faults] : [];
   const isSick = (name: string): boolean => etcd.some(({ kind, node }) => kind === 'member' && node === name);
-  const others = known.filter((each) => isListed(observation, each) && !isSick(each.name));
+  const others = endpoints ? [] : known.filter(({ name }) => !isSick(name));
   return {
     etcd,
     notReady: others.flatMap(unreadiness),
     silentApiServers: others.filter(runsSettledEtcd).flatMap(silence),
-    unreadPlanes: observation.machines
-      .filter((each) => each.role === 'controlplane' && !isKnown(each))
-      .map(({ name }) => name),
+    unreadPlanes: machines.filter((each) => each.role === 'controlplane' && !isKnown(each)).map(({ name }) => name),
     addresses: new Map(known.map(({ name, address }) => [name, splitAddress(address, 0).host])),
     hasReadyApiServer: known.some(({ apiServer }) => apiServer?.known && apiServer.value.ready),
   };
@@ -34,8 +36,15 @@ export function componentsOf(observation: Observation): Components {
  * Like `componentsOf`, during an operation. It leaves out the Nodes and etcd's membership, which the operation reports
  * itself, and whatever a restart or a reboot in progress explains. A repair starts from an unhealthy cluster.
  */
-export function componentsDuring(observation: Observation, operation: TalosOperation): Components {
+export function componentsDuring(
+  observation: Observation,
+  operation: TalosOperation,
+  endpoints?: readonly MachineObservation[],
+): Components {
   if (isRepair(operation.spec)) return { notReady: [] };
+  // No step of a rotation costs three or more members their quorum.
+  if (endpoints && endpoints.length > 2 && quorumFaults(endpoints).length > 0)
+    return componentsOf(observation, endpoints);
   const context = contextOf({ ...observation, operation });
   const planes = controlPlanes(context)
     .filter(isKnown)

@@ -22,9 +22,9 @@ export interface Stored {
   readonly kept?: KeptOptions | undefined;
 }
 
-/** An unhealthy etcd member, an alarm, or a list of members that differs from the control planes. */
+/** An unhealthy etcd member, an alarm, a lost quorum, or a list of members that differs from the control planes. */
 export interface EtcdFault {
-  readonly kind: 'member' | 'alarm' | 'membership';
+  readonly kind: 'member' | 'alarm' | 'quorum' | 'membership';
   readonly node?: string;
   readonly message: string;
   readonly detail?: string;

@@ -26,7 +26,8 @@ import { assess } from './assess.ts';
 import { withCauses } from './causes.ts';
 import { componentsDuring, componentsOf, isListed } from './components.ts';
 import { driftOf } from './drift.ts';
-import type { Compared, Stored } from './facts.ts';
+import { withNodeNames } from './endpoint-names.ts';
+import type { Compared, Components, Stored } from './facts.ts';
 import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
@@ -97,7 +98,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
       unreachable: isOutOfReach({ machines: [each] }),
     })),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
-    ...(running ? componentsDuring(seen, running) : componentsOf(seen)),
+    ...(await readComponents(view, seen, answering, running)),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
     wrongLabels: wrongLabels(seen),
@@ -143,6 +144,19 @@ function withExport(
   last: NextStep | undefined,
 ): NextStep | undefined {
   return unexported.length > 0 && (!urgent || urgent.action === 'wait') ? EXPORT_NOW : urgent || last;
+}
+
+/** The health of etcd, the API servers and the Nodes. If no Node is listed, the endpoints stand in for them. */
+async function readComponents(
+  { session }: ClusterView,
+  seen: Observation,
+  answering: Observation['machines'],
+  running: TalosOperation | undefined,
+): Promise<Components> {
+  const hasNodes = seen.machines.some((each) => isListed(seen, each));
+  const standIns = seen.machines.length > 0 ? seen.machines : answering;
+  const endpoints = hasNodes ? undefined : await withNodeNames(session, standIns);
+  return running ? componentsDuring(seen, running, endpoints) : componentsOf(seen, endpoints);
 }
 
 /** If not even an endpoint answers, the control planes may have been replaced. */

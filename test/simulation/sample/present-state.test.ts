@@ -83,6 +83,19 @@ describe("the controller's reading of an idle cluster", () => {
   });
 });
 
+describe('two of three control planes that are powered off', () => {
+  it.each([false, true])('are named under the loss of quorum (during a rotation: %s)', async (isRotating) => {
+    const { world, ichor, stopIn, sleep } = await aTroubledCluster(3, 1);
+    if (isRotating) await stopIn('AwaitingCredentials', 'cluster rotate --only talos');
+    for (const name of ['cp2', 'cp3']) powerOff(world, world.find(name), undefined);
+    await sleep(90_000);
+
+    const { stdout } = await ichor('cluster status');
+
+    expect(stdout).toMatch(/etcd has lost quorum\n.*cp2 is unreachable\n.*cp3 is unreachable\n.*etcd on cp1 /);
+  });
+});
+
 describe("an old operation's page", () => {
   it('lists the nodes that it rotated, although one has left since', async () => {
     const { world, management, rotate, until, call } = await aManagedCluster(1);
@@ -103,7 +116,7 @@ describe("an old operation's page", () => {
 
     expect(await operations.list()).toEqual([]);
     expect(await readFinishedAbort(management.store, operation.name)).toMatchObject({
-      message: 'admin deleted the operation before it had changed anything',
+      message: 'admin aborted the operation before it had changed anything',
       discarded: [],
       steps: [],
     });

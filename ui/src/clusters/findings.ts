@@ -1,4 +1,5 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
+import { QUORUM_LOST } from '../../../api/v1alpha1/quorum.ts';
 import type { Cluster, Material, PolicyProblem } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { DAY_MS } from '../format.ts';
 
@@ -43,6 +44,7 @@ const REFUSED_RESPONSE = {
   label: 'Leak response refused',
   title: 'A leak response was refused',
 } as const;
+const NO_QUORUM = { tone: 'danger', label: 'No quorum', title: QUORUM_LOST } as const;
 const NOT_READY = { tone: 'danger', label: 'Not ready', title: 'The cluster is not ready' } as const;
 
 /** One underlying problem of a cluster, with the findings that it explains. */
@@ -65,10 +67,11 @@ export function causesOf({ findings, problem }: Cluster): Cause[] {
     const effects = findings.filter(({ causedBy }) => causedBy === own[0]?.kind && look !== REFUSED_RESPONSE);
     const errors = [...own, ...effects].map(({ detail }) => detail);
     const explains = explaining !== undefined && own.includes(explaining);
+    const messages = own.map(({ message }) => message);
     return {
-      ...look,
+      ...(messages.includes(QUORUM_LOST) ? NO_QUORUM : look),
       ...(explains && { tone: 'danger' }),
-      messages: own.map(({ message }) => message),
+      messages: messages.filter((message) => message !== QUORUM_LOST),
       details: [...effects.map(({ message }) => message), ...errors, explains ? problem : ''].filter(Boolean),
       operations: [...new Set(own.map(({ operation }) => operation))].filter(Boolean),
     };

@@ -12,6 +12,8 @@ const STATES: Readonly<Record<string, Look>> = {
   Draining: { tone: 'info', icon: 'spinner' },
   Rebooting: { tone: 'warning', icon: 'spinner' },
   Overdue: { tone: 'warning' },
+  Drift: { tone: 'warning' },
+  'Reboot required': { tone: 'warning' },
   Unreachable: { tone: 'danger' },
 };
 
@@ -81,7 +83,7 @@ export function Nodes({ nodes, cluster }: { nodes: readonly Node[]; cluster: Clu
 }
 
 export function NoNodes(): ReactNode {
-  return <p className="padded muted">Nodes appear once a control plane responds.</p>;
+  return <p className="padded muted">Nodes appear once the Kubernetes API responds.</p>;
 }
 
 function Health({ problem }: { problem: string }): ReactNode {

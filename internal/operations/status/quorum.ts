@@ -1,0 +1,31 @@
+import { QUORUM_LOST } from '../../../api/v1alpha1/index.ts';
+import { isKnown } from '../../rotation/context.ts';
+import { memberFault } from '../../rotation/gates/etcd-is-whole.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import type { EtcdFault } from './facts.ts';
+
+/** The message for a control plane that does not answer while etcd has no quorum. */
+export function unreachableText(name: string): string {
+  return `${name} is unreachable`;
+}
+
+/**
+ * The loss of quorum, followed by the control planes that cannot be read. Empty unless some member can be read, none
+ * of those is healthy, and no API server is ready. The fault of an only member says enough.
+ */
+export function quorumFaults(machines: readonly MachineObservation[]): EtcdFault[] {
+  // An endpoint counts as a control plane unless its config says otherwise.
+  const planes = machines.filter(
+    ({ role, talos }) => role === 'controlplane' && (!talos.known || talos.value.apiServerPort !== undefined),
+  );
+  const read = planes.filter(isKnown);
+  const isDown = (plane: MachineObservation): boolean =>
+    memberFault(plane)?.reason === 'EtcdNotWhole' && !(plane.apiServer?.known && plane.apiServer.value.ready);
+  if (planes.length < 2 || read.length === 0 || !read.every(isDown)) return [];
+  const unread = planes.flatMap(({ name: node, talos }): EtcdFault[] => {
+    if (talos.known) return [];
+    const message = talos.why === 'unreachable' ? unreachableText(node) : `${node} cannot be read`;
+    return [{ kind: 'quorum', node, message, detail: talos.message }];
+  });
+  return [{ kind: 'quorum', message: QUORUM_LOST }, ...unread];
+}
