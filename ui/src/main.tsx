@@ -2,6 +2,7 @@ import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { adoptLaunchToken, shareToken } from './api/token.ts';
 import { App } from './app.tsx';
+import { guardFocus } from './focus.ts';
 import './styles/base.css';
 import './styles/components.css';
 import './styles/clusters.css';
@@ -11,6 +12,7 @@ import './styles/workloads.css';
 
 adoptLaunchToken();
 shareToken();
+guardFocus();
 addEventListener('hashchange', adoptLaunchToken);
 
 const root = document.getElementById('root');

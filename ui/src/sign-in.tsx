@@ -1,13 +1,14 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { type ReactNode, useState } from 'react';
 import { Button, FieldError, Form, Input, Label, TextField } from 'react-aria-components';
-import { setToken, stopBorrowing } from './api/token.ts';
+import { setMalformed, setToken, stopBorrowing, useMalformed } from './api/token.ts';
+import { tokenIn } from './api/token-text.ts';
 import { Failure } from './components/feedback.tsx';
 import { Page } from './components/layout.tsx';
 
 export function SignIn({ error }: { error: ConnectError | undefined }): ReactNode {
   const [text, setText] = useState('');
-  const [isMalformed, setMalformed] = useState(false);
+  const isMalformed = useMalformed();
   return (
     <div className="card sign-in stack">
       <Page title="Sign in">
@@ -17,9 +18,10 @@ export function SignIn({ error }: { error: ConnectError | undefined }): ReactNod
           validationBehavior="aria"
           onSubmit={(event) => {
             event.preventDefault();
-            if (!/^[!-~]+$/.test(text.trim())) return setMalformed(true);
+            const token = tokenIn(text);
+            if (token === undefined) return setMalformed(true);
             stopBorrowing();
-            setToken(text.trim());
+            setToken(token);
           }}
         >
           <TextField
@@ -38,7 +40,7 @@ export function SignIn({ error }: { error: ConnectError | undefined }): ReactNod
             <Label>Token</Label>
             <Input />
             <FieldError className="tinted danger">
-              <span role="alert">Paste the token alone, with no spaces.</span>
+              <span role="alert">Paste the token alone or the whole link, with no spaces.</span>
             </FieldError>
           </TextField>
           <Button type="submit" className="button primary">
@@ -47,8 +49,8 @@ export function SignIn({ error }: { error: ConnectError | undefined }): ReactNod
         </Form>
         <p className="muted">
           For the controller, use a Kubernetes token, such as one from{' '}
-          <code>kubectl create token ACCOUNT -n NAMESPACE</code>. For <code>ichor ui</code>, open the link that it
-          printed. For a lab, <code>ichor lab status DIRECTORY</code> prints the link.
+          <code>kubectl create token ACCOUNT -n NAMESPACE</code>. For <code>ichor ui</code>, open or paste the link that
+          it printed. For a lab, <code>ichor lab status DIRECTORY</code> prints the link.
         </p>
       </Page>
     </div>

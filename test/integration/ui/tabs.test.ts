@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { startLab } from '../../../internal/lab/lab.ts';
 import { aFolder } from '../../builders/cli.ts';
-import { launchBrowser, openTab, setHidden } from '../../real/ui/browser.ts';
+import { enter, launchBrowser, openTab, setHidden } from '../../real/ui/browser.ts';
 import { LAB } from '../../real/ui/journey.ts';
 import { describeReal } from '../../support/real.ts';
 import { startUi } from './start-ui.ts';
@@ -63,6 +63,26 @@ describeReal('signing in to ichor ui in Chromium', { programs: ['chromium'] }, (
     await button.click({ delay: 200, position: { x: 20, y: (await button.boundingBox()).height - 4 } });
 
     expect(await tokenIn(page)).toBe(token);
+    await tab.see('Cluster directory');
+    expect(tab.problems).toEqual([]);
+  });
+
+  it('gives a damaged link the message of the form, and takes the whole link there', async () => {
+    using folder = aFolder();
+    const directory = join(folder.path, 'lab');
+    await using _lab = await startLab({ ...LAB, workers: 0, directory });
+    await using browser = await launchBrowser();
+    await using ui = await startUi(directory);
+    await using tab = await openTab(browser, `${new URL(ui.url).origin}/#token=`);
+    const alerts = () => tab.page.getByRole('alert').allTextContents();
+    await expect.poll(alerts).toEqual([expect.stringContaining('Paste the token alone or the whole link')]);
+    await tab.page.getByLabel('Token').fill('a');
+    await expect.poll(alerts).toEqual([]);
+    await tab.page.goto(`${ui.url.slice(0, -10)}…`);
+    await expect.poll(alerts).toEqual([expect.stringContaining('Paste the token alone or the whole link')]);
+
+    await enter(tab, 'Token', ui.url);
+
     await tab.see('Cluster directory');
     expect(tab.problems).toEqual([]);
   });

@@ -1,5 +1,6 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { useSyncExternalStore } from 'react';
+import { tokenIn } from './token-text.ts';
 
 // The token is kept per tab and sent as a header. With no cookie, another site cannot make a call as the user. A new
 // tab gets it from an open tab of the same origin, so it is stored nowhere that outlasts the tabs.
@@ -13,6 +14,9 @@ let tabs: BroadcastChannel | undefined;
 let mayBorrow = true;
 
 let rejection: ConnectError | undefined;
+
+/** Whether the user's last link or entry had no usable token. */
+let isMalformed = false;
 
 function tell(message: TabMessage): void {
   tabs?.postMessage(message);
@@ -66,16 +70,28 @@ export function setToken(token: string | null): void {
   else {
     sessionStorage.setItem(KEY, token);
     rejection = undefined;
+    isMalformed = false;
   }
   dispatchEvent(new Event(KEY));
 }
 
 /** Signs in with the token in the link that `ichor ui` prints, and removes the token from the address bar. */
 export function adoptLaunchToken(): void {
-  const token = new URLSearchParams(location.hash.slice(1)).get('token');
-  if (token === null) return;
+  const { hash } = location;
+  if (!hash.startsWith('#token')) return;
   history.replaceState(null, '', location.pathname + location.search);
-  setToken(token);
+  const token = hash.startsWith('#token=') ? tokenIn(hash) : undefined;
+  if (token === undefined) setMalformed(true);
+  else setToken(token);
+}
+
+export function setMalformed(value: boolean): void {
+  isMalformed = value;
+  dispatchEvent(new Event(KEY));
+}
+
+export function useMalformed(): boolean {
+  return useSyncExternalStore(subscribe, () => isMalformed);
 }
 
 function subscribe(onChange: () => void): () => void {
