@@ -16,6 +16,13 @@ import { readEvidence } from '../store/evidence.ts';
 import { readStepsAfterwards } from '../store/owner-steps.ts';
 import { commandWords, pageText, stepMessage } from './steps.ts';
 
+/** The page has buttons for the files, so its command is the one that does more. */
+const MERGE_STEP: OwnerStep = {
+  text: 'The CLI can also merge the new credentials into your own configs, and select their contexts',
+  command: 'cluster credentials --merge',
+  topic: 'credentials',
+};
+
 /** What a completed rotation has recorded, if that is still stored. */
 export async function evidenceOf(
   store: FleetCluster['store'],
@@ -47,7 +54,7 @@ export async function resultOf(
       ...(await readStepsAfterwards(store, operation)),
     ]
       .filter(({ topic }) => topic !== 'leak')
-      .map((step) => stepMessage(step, { namespace, selection })),
+      .map((step) => stepMessage(step.restoresAccess ? MERGE_STEP : step, { namespace, selection })),
     leftToUser: evidence.leftToUser ?? [],
     gaps: evidence.gaps.filter((gap) => gap !== outdated).map((gap) => pageText(gap, { namespace, selection })),
   });

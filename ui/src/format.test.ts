@@ -29,3 +29,17 @@ it('names the zone of every time', async () => {
   expect(dateTime(time)).toMatch(/8.49.*\+5.45/);
   expect(timeOfDay(time)).toMatch(/08.49.05.*\+5.45/);
 });
+
+it("gives the times and stages in the server's texts as the pages show them", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('TZ', 'Asia/Kathmandu');
+  vi.resetModules();
+  const { localized } = await import('./format.ts');
+
+  expect(localized('it has no events since 2030-01-02T03:04:05.678Z.')).toMatch(/since .*2030.*8.49.*\+5.45\.$/);
+  expect(localized('20 s, until 03:04:05 UTC')).toMatch(/until 08.49.05.*\+5.45$/);
+  expect(localized('check again after 03:04 UTC')).toMatch(/after 08.49.*\+5.45$/);
+  expect(localized('entering AwaitingCredentials')).toBe('entering Awaiting credentials');
+  for (const kept of ['set at=2030-01-02T03:04:05Z', 'Sundays at 04:00 UTC', 'after 99:99 UTC', '2030-13-45T03:04:05Z'])
+    expect(localized(kept)).toBe(kept);
+});

@@ -2,7 +2,7 @@ import { type Timestamp, timestampMs } from '@bufbuild/protobuf/wkt';
 
 export const DAY_MS = 86_400_000;
 
-// Times are in the browser's zone, and name it, because the server's messages and the CLI give theirs in UTC.
+// Times are in the browser's zone, and name it, because the CLI gives its own in UTC.
 const DAY = { year: 'numeric', month: 'short', day: 'numeric' } as const;
 const CLOCK = { hour: 'numeric', minute: '2-digit', timeZoneName: 'short' } as const;
 const DATE_TIME = new Intl.DateTimeFormat(undefined, { ...DAY, ...CLOCK });
@@ -19,6 +19,23 @@ export function date(time: Timestamp | undefined): string {
 
 export function timeOfDay(time: Timestamp | undefined): string {
   return time === undefined ? '' : TIME.format(timestampMs(time));
+}
+
+/** A date in UTC that stands alone, and so is no part of a name or a command's argument. */
+const UTC_DATE = /(?<![^\s(])\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z(?=[.,;:)]*(?:\s|$))/g;
+
+/** A time of day in UTC at which a wait ends. A policy's window, which has a zone of its own, does not match. */
+const UTC_TIME = /(?<=\b(?:after|until) )(\d\d:\d\d(?::\d\d)?) UTC\b/g;
+
+/** A text from the server with its times in the browser's zone, and its stages as the pages name them. */
+export function localized(text: string): string {
+  const shown = (format: Intl.DateTimeFormat, time: string): string | undefined =>
+    Number.isNaN(Date.parse(time)) ? undefined : format.format(Date.parse(time));
+  const today = new Date().toISOString().slice(0, 10);
+  return text
+    .replaceAll(UTC_DATE, (time) => shown(DATE_TIME, time) ?? time)
+    .replaceAll(UTC_TIME, (whole, time: string) => shown(TIME, `${today}T${time}Z`) ?? whole)
+    .replaceAll(/\bAwaitingCredentials\b/g, words);
 }
 
 export function count(amount: number, noun: string): string {

@@ -66,6 +66,7 @@ describeReal('the hand-off in Chromium', { programs: ['chromium'] }, () => {
     }
     lab.mend();
     await tab.see('waiting for you to complete the hand-off');
+    await failure.waitFor({ state: 'detached' });
     const given = await tab.download('Download kubeconfig');
     expect(await works(given)).toBe(true);
 

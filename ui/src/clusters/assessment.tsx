@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import type { ClusterRef, OperationRef } from '../api/client.ts';
-import { Commands, Remedies } from '../components/command.tsx';
+import { Commands, Instructions, Remedies } from '../components/command.tsx';
 import { Lines, Notice } from '../components/feedback.tsx';
 import { operationPath } from '../routes.ts';
 import { causesOf } from './findings.ts';
@@ -20,6 +20,7 @@ export interface AssessmentProps {
 export function Assessment({ cluster, target, isHeld }: AssessmentProps): ReactNode {
   const { next, choices, activeOperation: active } = cluster;
   const isHalted = active !== undefined && (active.state === 'Stopped' || (active.state === 'Paused' && !next));
+  const isAtHandoff = active?.state === 'ActionRequired' && active.stage === 'AwaitingCredentials' && !next;
   // Any other finding may have the more urgent step.
   const held = isHeld && cluster.findings.every(({ kind }) => kind === 'Blocked') ? active : undefined;
   return (
@@ -40,17 +41,18 @@ export function Assessment({ cluster, target, isHeld }: AssessmentProps): ReactN
           )}
         </Notice>
       ))}
-      {(next !== undefined || isHalted) && (
+      {(next !== undefined || isHalted || isAtHandoff) && (
         <Notice tone="info" title="Next step">
           {held ? <RestartStep target={{ ...target, name: held.name }} /> : next && <Remedies remedies={[next]} />}
           {isHalted && <ResumeStep target={{ ...target, name: active.name }} />}
+          {isAtHandoff && <HandoffStep target={{ ...target, name: active.name }} />}
           {choices.length > 0 && (
             // The choices are shown side by side and not numbered, because none of them is the default.
             <ul className="choices">
               {choices.map(({ label, step }) => (
                 <li key={label}>
                   <p className="choice">{label}</p>
-                  <p>{step?.description}</p>
+                  <Instructions text={step?.description ?? ''} />
                   <Commands lines={step?.commands ?? []} />
                 </li>
               ))}
@@ -67,6 +69,14 @@ function ResumeStep({ target }: { target: OperationRef }): ReactNode {
   return (
     <p>
       <Link href={operationPath(target)}>Resume operation {target.name}</Link> from its page.
+    </p>
+  );
+}
+
+function HandoffStep({ target }: { target: OperationRef }): ReactNode {
+  return (
+    <p>
+      <Link href={operationPath(target)}>Complete the hand-off of {target.name}</Link> from its page.
     </p>
   );
 }

@@ -5,7 +5,7 @@ import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.t
 import { api, type ClusterRef } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
 import { usePermissions } from '../api/permissions.ts';
-import { Command } from '../components/command.tsx';
+import { Command, Instructions } from '../components/command.tsx';
 import { Badge, Lines, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
@@ -112,7 +112,7 @@ function Notices({ cluster, target, isHeld }: AssessmentProps): ReactNode {
           tone={policyLook(problem).tone}
           title={`The policy ${problem.name} ${policyLook(problem).predicate}`}
         >
-          <p>{problem.message}</p>
+          <Instructions text={problem.message} />
           <Link href="/policies">View the policies</Link>
         </Notice>
       ))}

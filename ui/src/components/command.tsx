@@ -1,6 +1,8 @@
 import { Fragment, type ReactNode, useState } from 'react';
 import { Button } from 'react-aria-components';
 import type { Remedy } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { localized } from '../format.ts';
+import { passagesOf } from '../mentioned-commands.ts';
 import { Icon } from './icon.tsx';
 
 /** A name or a command that wraps after its punctuation, and not inside a word. */
@@ -45,6 +47,18 @@ export function Command({ line }: { line: string }): ReactNode {
   );
 }
 
+/** Advice, with a box to copy each command that it mentions. */
+export function Instructions({ text }: { text: string }): ReactNode {
+  return passagesOf(text).map((passage) => (
+    <Fragment key={passage.text}>
+      <p>{localized(passage.text)}</p>
+      {passage.commands.map((line) => (
+        <Command key={line} line={line} />
+      ))}
+    </Fragment>
+  ));
+}
+
 /** Shows alternative commands that have the same effect, separated by "or". */
 export function Commands({ lines }: { lines: readonly string[] }): ReactNode {
   return lines.map((line, index) => (
@@ -64,7 +78,7 @@ export function Remedies({ remedies }: { remedies: readonly Remedy[] }): ReactNo
       <ol className={hasSeveral ? 'remedies numbered' : 'remedies'}>
         {remedies.map(({ description, commands }) => (
           <li key={description}>
-            <p>{description}</p>
+            <Instructions text={description} />
             <Commands lines={commands} />
           </li>
         ))}

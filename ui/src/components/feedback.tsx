@@ -1,7 +1,7 @@
 import { Code, type ConnectError } from '@connectrpc/connect';
 import type { ReactNode } from 'react';
 import { Button } from 'react-aria-components';
-import { words } from '../format.ts';
+import { localized, words } from '../format.ts';
 import { Icon, type IconName } from './icon.tsx';
 
 export type Tone = 'neutral' | 'info' | 'success' | 'warning' | 'danger';
@@ -45,6 +45,15 @@ export function Notice({
   );
 }
 
+/** What a page's subject is doing. It takes the focus from a control that disappears. */
+export function Status({ children }: { children: ReactNode }): ReactNode {
+  return (
+    <div role="status" className="status" tabIndex={-1}>
+      {children}
+    </div>
+  );
+}
+
 /** Names the permission that the user lacks. It is shown in place of the control that needs that permission. */
 export function MissingRight({ to, right }: { to: string; right: string }): ReactNode {
   return (
@@ -70,7 +79,7 @@ export function Failure({ error, onDismiss }: { error: ConnectError | undefined;
   return (
     <div role="alert" ref={reveal}>
       <Notice tone="danger" title={FAILURES[error.code] ?? 'The request failed'}>
-        <p>{error.rawMessage}</p>
+        <p>{localized(error.rawMessage)}</p>
         {onDismiss && (
           <Button className="link" onPress={onDismiss}>
             Dismiss
@@ -102,10 +111,10 @@ export function StateBadge({ state }: { state: string }): ReactNode {
   return <Badge {...lookOf(state)}>{state === 'Abandoning' ? 'Aborting' : words(state)}</Badge>;
 }
 
-/** Text in which backticks enclose code. */
+/** A text from the server, in which backticks enclose code. */
 export function Prose({ text }: { text: string }): ReactNode {
   return [...text.matchAll(/`([^`]+)`|[^`]+|`/g)].map(({ 0: plain, 1: code, index }) =>
-    code === undefined ? plain : <code key={index}>{code}</code>,
+    code === undefined ? localized(plain) : <code key={index}>{code}</code>,
   );
 }
 
@@ -113,7 +122,7 @@ export function Lines({ lines }: { lines: readonly string[] }): ReactNode {
   return (
     <ul className="lines">
       {[...new Set(lines)].map((line) => (
-        <li key={line}>{line}</li>
+        <li key={line}>{localized(line)}</li>
       ))}
     </ul>
   );

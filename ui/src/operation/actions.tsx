@@ -7,6 +7,7 @@ import { ActionButton, ConfirmButton } from '../components/controls.tsx';
 import { Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { download } from '../download.ts';
+import { abortEffect } from './abort-text.ts';
 
 export function AbortWarning({ operation: { abortWarning } }: { operation: Operation }): ReactNode {
   return (
@@ -93,8 +94,7 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
 
 /** It stays mounted past the point of no return, so that its open dialog can say what has happened. */
 function Abort({ operation }: { operation: Operation }): ReactNode {
-  const { state, abandonable, targets, caTargets, keyTargets } = operation;
-  const hasJoinSecrets = targets.length > caTargets.length + keyTargets.length;
+  const { state, abandonable } = operation;
   const passed = `Meanwhile, the rotation has passed its point of no return${state === 'Completed' ? ', and has completed' : ', so it must be finished'}.`;
   return (
     <ConfirmButton
@@ -105,9 +105,7 @@ function Abort({ operation }: { operation: Operation }): ReactNode {
       tooLate={abandonable && state !== 'Completed' ? undefined : passed}
       work={() => api.deleteOperation(refOf(operation))}
     >
-      The cluster keeps its current CAs and keys, and the new ones are discarded.
-      {hasJoinSecrets && ' The join secrets are still replaced.'}
-      {operation.compromised && ' The leaked CAs and keys then still work.'}
+      {abortEffect(operation)}
     </ConfirmButton>
   );
 }

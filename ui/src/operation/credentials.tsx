@@ -1,3 +1,4 @@
+import { Code } from '@connectrpc/connect';
 import { type ReactNode, useState } from 'react';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import type { GetCredentialsResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
@@ -13,6 +14,7 @@ import { isFinalAfterHandoff } from '../targets.ts';
 import { awaitedWorkloads } from './awaited.tsx';
 import { OperationLink } from './notices.tsx';
 import { Steps } from './steps.tsx';
+import { UntilRecovered } from './until-recovered.tsx';
 
 const FILES = ['talosconfig', 'kubeconfig'] as const;
 
@@ -94,6 +96,9 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
         </p>
         <div className={handoff === 'current' ? 'stack pinned' : 'stack'}>
           <Failure error={action.error} onDismiss={action.clear} />
+          {action.error?.code === Code.Unavailable && (
+            <UntilRecovered namespace={target.namespace} cluster={target.cluster} onRecovered={action.clear} />
+          )}
           <div className="row">
             {FILES.map((file) => (
               <ActionButton

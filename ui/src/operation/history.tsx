@@ -3,7 +3,7 @@ import { Button } from 'react-aria-components';
 import type { HistoryEntry } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
-import { dateTime, reasonTitle, timeOfDay, words } from '../format.ts';
+import { dateTime, localized, reasonTitle, timeOfDay, words } from '../format.ts';
 
 export function History({ entries, isFull }: { entries: readonly HistoryEntry[]; isFull: boolean }): ReactNode {
   return (
@@ -58,7 +58,7 @@ function Entry({
         </span>
       </div>
       <p ref={measure} className={isOpen ? 'muted' : 'muted clamped'}>
-        {message}
+        {localized(message)}
       </p>
     </li>
   );

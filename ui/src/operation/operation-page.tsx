@@ -5,11 +5,11 @@ import { AbortedSchema, type Operation } from '../../../proto/generated/ichor/v1
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
 import { type May, usePermissions } from '../api/permissions.ts';
-import { Remedies } from '../components/command.tsx';
-import { Failure, type Look, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
+import { Instructions, Remedies } from '../components/command.tsx';
+import { Failure, type Look, lookOf, Notice, StateBadge, Status } from '../components/feedback.tsx';
 import { Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
-import { dateTime, reasonTitle, span } from '../format.ts';
+import { dateTime, localized, reasonTitle, span } from '../format.ts';
 import { ClusterApprovals } from '../policies/approval.tsx';
 import { clusterPath } from '../routes.ts';
 import { hasHandoff } from '../targets.ts';
@@ -104,7 +104,7 @@ function Standing({ operation }: { operation: Operation }): ReactNode {
   const isAdvised = state !== 'Completed' && (reason !== 'AwaitingCredentials' || isNodeDown) && advice !== '';
   return (
     <Notice {...look} title={isNodeDown ? 'A node is down' : titleOf(operation)}>
-      <p>{message}</p>
+      <p>{localized(message)}</p>
       {isAdvised && <Advice operation={operation} />}
     </Notice>
   );
@@ -118,7 +118,7 @@ function Advice({ operation }: { operation: Operation }): ReactNode {
       {state === 'Blocked' && reason === 'AwaitingExport' && (
         <p>The previous key stays in use meanwhile. The rotation continues by itself after an export.</p>
       )}
-      {remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>}
+      {remedies.length > 0 ? <Remedies remedies={remedies} /> : <Instructions text={advice} />}
     </>
   );
 }
@@ -135,13 +135,13 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
   const credentials = <Credentials key={`${stage} ${operation.newerHandoff}`} operation={operation} may={may} />;
   return (
     <>
-      <div role="status">
+      <Status>
         {result || (state === 'Completed' && operation.workloadCount > 0) ? (
           <Outcome operation={operation} />
         ) : (
           <Standing operation={operation} />
         )}
-      </div>
+      </Status>
       <Notices operation={operation} />
       {reason === 'WaitingApproval' && state !== 'Running' && (
         <ClusterApprovals namespace={operation.namespace} cluster={operation.cluster} />

@@ -2,10 +2,11 @@ import type { ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import type { Aborted } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import type { OperationRef } from '../api/client.ts';
-import { Notice } from '../components/feedback.tsx';
+import { Notice, Prose, Status } from '../components/feedback.tsx';
 import { Card, Empty } from '../components/layout.tsx';
 import { clusterPath } from '../routes.ts';
 import { targetList } from '../targets.ts';
+import { credentialsAfter } from './abort-text.ts';
 import { OperationLink } from './notices.tsx';
 import { Steps } from './steps.tsx';
 
@@ -24,16 +25,19 @@ export function Removed({ target, abort, wasSeen }: RemovedProps): ReactNode {
   const { message, discarded, replaced, leaked, nextSteps, replacedBy } = abort;
   return (
     <>
-      <div role="status">
+      <Status>
         <Notice tone="success" title="The abort is complete">
           {discarded.length > 0 && (
             <p>The cluster keeps its previous values of: {targetList({ targets: discarded })}.</p>
           )}
           {replaced.length > 0 && <p>Replaced, and not rolled back: {targetList({ targets: replaced })}.</p>}
-          <p className="muted sentence">{message}</p>
+          {replacedBy === '' && <p>{credentialsAfter(abort)}</p>}
+          <p className="muted sentence">
+            <Prose text={message} />
+          </p>
           {link}
         </Notice>
-      </div>
+      </Status>
       {replacedBy !== '' && (
         <Notice tone="info" title="A leak response has replaced this rotation">
           <p>

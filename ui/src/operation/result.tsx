@@ -79,9 +79,8 @@ function secretsVerdict(result: Result, isAfterLeak: boolean): { tone: Tone; tit
   };
 }
 
-const DOWNLOAD_AGAIN = create(NextStepSchema, {
-  text: 'Download the talosconfig and the kubeconfig again, under New credentials above. Those from the hand-off still trust the old CAs.',
-});
+const DOWNLOAD_AGAIN =
+  'Download the talosconfig and the kubeconfig again, under New credentials above. Those from the hand-off still trust the old CAs.';
 
 export function NextSteps({
   result: { nextSteps, leftToUser },
@@ -90,7 +89,11 @@ export function NextSteps({
   result: Result;
   operation: Operation;
 }): ReactNode {
-  const steps = hasHandoff(stages) && newerHandoff === '' ? [DOWNLOAD_AGAIN, ...nextSteps] : nextSteps;
+  const merge = nextSteps.find(({ topic }) => topic === 'credentials');
+  const others = nextSteps.filter((step) => step !== merge);
+  const text = merge ? `${DOWNLOAD_AGAIN} ${merge.text}` : DOWNLOAD_AGAIN;
+  const download = create(NextStepSchema, { text, command: merge?.command ?? '' });
+  const steps = hasHandoff(stages) && newerHandoff === '' ? [download, ...others] : others;
   return (
     <Card title="Next steps">
       <div className="padded">

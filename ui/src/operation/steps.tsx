@@ -1,6 +1,7 @@
 import type { ReactNode } from 'react';
 import type { NextStep, WorkloadRow } from '../../../proto/generated/ichor/v1/operation_pb.ts';
-import { Breakable, Command } from '../components/command.tsx';
+import { Breakable, Command, Instructions } from '../components/command.tsx';
+import { localized } from '../format.ts';
 import { WorkloadStep } from './workloads.tsx';
 
 /** A short list is shown whole. Of a longer one, the first get their steps and the next are named. */
@@ -18,7 +19,11 @@ export function Steps({ steps, workloads }: StepsProps): ReactNode {
     <ol className="remedies numbered">
       {steps.map((step) => (
         <li key={step.text}>
-          <p>{step.command === '' ? step.text : `${step.text}.`}</p>
+          {step.command === '' && workloads !== undefined ? (
+            <Instructions text={step.text} />
+          ) : (
+            <p>{localized(step.command === '' ? step.text : `${step.text}.`)}</p>
+          )}
           {step.command !== '' && workloads !== undefined && step.topic !== 'credentials' && (
             <Command line={`ichor ${step.command}`} />
           )}

@@ -4,7 +4,7 @@ import { Breakable, Command } from '../components/command.tsx';
 import { Badge, type Tone } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
-import { count, words } from '../format.ts';
+import { count, localized, words } from '../format.ts';
 
 const ACTIONS: Readonly<Record<string, string>> = { Drained: 'Drained its node', Left: 'Not restarted' };
 
@@ -94,7 +94,7 @@ function Table({ workloads, label }: { workloads: readonly WorkloadRow[]; label:
                     {outcomeTitle(each)}
                   </Badge>
                   {each.dismissed && <p>Alarm dismissed</p>}
-                  <p className="muted sentence">{each.reason}</p>
+                  <p className="muted sentence">{localized(each.reason)}</p>
                 </td>
                 <td>
                   <WorkloadStep workload={each} />
@@ -112,7 +112,7 @@ export function WorkloadStep({ workload: { command, note } }: { workload: Worklo
   return (
     <div>
       {command !== '' && <Command line={command} />}
-      {note !== '' && <p className="sentence">{note}</p>}
+      {note !== '' && <p className="sentence">{localized(note)}</p>}
     </div>
   );
 }

@@ -2,10 +2,10 @@ import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { ReactNode } from 'react';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/targets.ts';
 import type { Plan, PlanStage, PointOfNoReturn, Workload } from '../../../proto/generated/ichor/v1/plan_pb.ts';
-import { Command } from '../components/command.tsx';
+import { Command, Instructions } from '../components/command.tsx';
 import { Badge, Lines, Notice } from '../components/feedback.tsx';
 import { Figures } from '../components/layout.tsx';
-import { count, span, words } from '../format.ts';
+import { count, localized, span, words } from '../format.ts';
 import { hasHandoff } from '../targets.ts';
 
 /** Shows a rotation plan: its changes, what to check, who loses access, the downtime and the point of no return. */
@@ -23,8 +23,8 @@ export function PlanView({ plan, targets }: { plan: Plan; targets: readonly stri
     return (
       <>
         <Notice tone="danger" title="The rotation cannot start">
-          <p>{plan.blocker}</p>
-          <p>{plan.advice}</p>
+          <p>{localized(plan.blocker)}</p>
+          <Instructions text={plan.advice} />
         </Notice>
         {warningList}
       </>
@@ -100,7 +100,7 @@ function interruptions({ maxReboots, rebootsWorkers, outages }: Plan): string[] 
 function abortText({ stage, why }: PointOfNoReturn, targets: readonly string[]): string {
   if (stage === 'Accepting') return `You cannot abort the rotation once it starts: ${why}.`;
   const except = JOIN_TARGETS.some((target) => targets.includes(target)) ? ' An abort keeps the new join secrets.' : '';
-  return `You can abort the rotation until ${stage} starts. After that, ${why}.${except}`;
+  return `You can abort the rotation until ${words(stage)} starts. After that, ${why}.${except}`;
 }
 
 function workloadText({ owner, pods, verdict, reason, step }: Workload): string {
