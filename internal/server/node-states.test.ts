@@ -51,13 +51,12 @@ it('a node that went down at a hand-off is back by a reading, if no process has 
 
 describe("the cluster's findings", () => {
   const unknown = reading(0).map((node) => ({ ...node, problem: 'Unknown' }));
-  const about = (node: string, kind: string, message: string) => ({ kind, message, nodes: [node] });
 
   it('give each control plane its fault while etcd has no quorum', () => {
     const findings = [
       { kind: 'NotReady', message: 'etcd has lost quorum' },
-      about('cp3', 'NotReady', 'cp3 is unreachable'),
-      about('cp2', 'NotReady', 'etcd on cp2 is not running'),
+      { kind: 'NotReady', message: 'cp3 is unreachable' },
+      { kind: 'NotReady', message: 'etcd on cp2 is not running' },
     ];
 
     expect(problems(withFindings(unknown, findings), [], undefined)).toEqual([
@@ -69,10 +68,10 @@ describe("the cluster's findings", () => {
 
   it('tell a node that differs from the bundle from one that is not ready', () => {
     const findings = [
-      about('cp1', 'Drift', 'cp1, talos-token: old'),
-      about('cp2', 'Drift', 'cp2, talos-token: old'),
-      about('cp3', 'RebootRequired', 'cp3 needs a reboot'),
-      about('cp2', 'NotReady', 'cp2 is not Ready'),
+      { kind: 'Drift', message: 'cp1, talos-token: old' },
+      { kind: 'Drift', message: 'cp2, talos-token: old' },
+      { kind: 'RebootRequired', message: 'cp3 needs a reboot' },
+      { kind: 'NotReady', message: 'cp2 is not Ready' },
     ];
 
     expect(problems(withFindings(reading(0), findings), [], undefined)).toEqual([

@@ -66,7 +66,8 @@ export function gridOf(
  */
 export function withFindings(nodes: readonly NodeOverview[], findings: ClusterOverview['findings']): NodeOverview[] {
   const isQuorumLost = findings.some(({ message }) => message === QUORUM_LOST);
-  const byNode = Map.groupBy(findings, ({ nodes: names }) => names?.[0]);
+  // A TalosCluster does not store the nodes of a finding, but its message begins with the node.
+  const byNode = Map.groupBy(findings, ({ message }) => /^(?:etcd on )?([^\s,:]+)/.exec(message)?.[1]);
   return nodes.map((node) => {
     const own = (wanted: string) => byNode.get(node.name)?.find(({ kind }) => kind === wanted)?.message;
     const [fault, difference] = [

@@ -58,9 +58,7 @@ function nodeFindings(nodes: Compared): Finding[] {
       ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated, nodes.unordered), targets: [...outdated] }]
       : []),
     ...exposureFindings(exposed),
-    ...drift.map(
-      ({ line, machine }): Finding => ({ kind: 'Drift', message: line, ...(machine && { nodes: [machine] }) }),
-    ),
+    ...drift.map(({ line }): Finding => ({ kind: 'Drift', message: line })),
     ...(nodes.revived ?? []).map((target): Finding => {
       const message = `the bundle and the control planes are back on a ${target} secret that a rotation replaced`;
       return { kind: 'Drift', message, targets: [target] };

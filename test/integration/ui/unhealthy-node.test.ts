@@ -94,6 +94,10 @@ describeReal('an unhealthy control plane in Chromium', { programs: ['chromium'] 
     await expectRows(tab, [/^Not ready.*etcd on cp2/, READY, READY]);
     await tab.inspect('etcd-stop-controller');
 
+    await lab('break power-loss cp3 --dir lab');
+    await expectRows(tab, [/^Not ready.*etcd on cp1/, /^Not ready.*etcd on cp2/, /^Unreachable$/]);
+    await tab.see('etcd has lost quorum');
+
     await lab('mend --dir lab');
     await expectRows(tab, [READY, READY, READY]);
     expect(tab.problems).toEqual([]);
