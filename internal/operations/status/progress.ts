@@ -68,10 +68,11 @@ function whilePaused(operation: TalosOperation, stored: Words): Words {
 }
 
 /** The words for an operation that no process runs. The hand-off needs none, and completing it starts one. */
-function whileStopped(operation: TalosOperation, { message, advice }: Stop): Standing {
+function whileStopped(operation: TalosOperation, { message, advice, pastReturn }: Stop): Standing {
   const { metadata, status } = operation;
   const isAtHandOff = status.stage === 'AwaitingCredentials' && metadata.deletionTimestamp === undefined;
-  if (!isAtHandOff || isHandOffComplete(operation) || isBlocked(operation))
+  // In an outdated copy of a directory, the nodes may have left the hand-off behind.
+  if (!isAtHandOff || pastReturn === metadata.name || isHandOffComplete(operation) || isBlocked(operation))
     return { message, advice, state: 'Stopped', reason: 'Stopped', remedies: [] };
   // The stored message may name a node that has come back since.
   const ready = 'the new talosconfig and kubeconfig are ready; the rotation continues when you complete the hand-off';
