@@ -4,6 +4,9 @@ import type { ClusterContext } from './cluster-view.ts';
 
 const USER_ACTION = 'user-action';
 
+/** The effect of a user's deletion or abort. */
+export const USER_ABORT = 'user-abort';
+
 /** How the message of a user's deletion or abort ends. */
 export const DELETED = 'deleted the operation';
 
@@ -12,13 +15,14 @@ export function auditUserAction(
   { store, clock }: Omit<ClusterContext, 'view'>,
   { metadata, status }: TalosOperation,
   message: string,
+  effect: typeof USER_ACTION | typeof USER_ABORT = USER_ACTION,
 ): Promise<void> {
   const time = new Date(clock.now()).toISOString();
   return store.appendAudit({
     time,
     operation: metadata.name,
     stage: status.stage,
-    effect: USER_ACTION,
+    effect,
     phase: 'after',
     outcome: 'ok',
     message,
@@ -26,5 +30,5 @@ export function auditUserAction(
 }
 
 export function isUserAction({ effect }: AuditEntry): boolean {
-  return effect === USER_ACTION;
+  return effect === USER_ACTION || effect === USER_ABORT;
 }

@@ -16,7 +16,7 @@ import { readHistory } from '../store/cluster-history.ts';
 import type { AuditEntry, ClusterStore } from '../store/index.ts';
 import { readLeaks } from '../store/leaked-secrets.ts';
 import { readBundleFacts } from '../store/owner-steps.ts';
-import { DELETED, isUserAction } from './audit.ts';
+import { DELETED, isUserAction, USER_ABORT } from './audit.ts';
 
 /** What an abort did. proto/ichor/v1/operation.proto describes the fields. */
 export interface FinishedAbort {
@@ -50,7 +50,7 @@ export async function readAborts(store: ClusterStore): Promise<PastAbort[]> {
   const { entries } = await store.readAudit();
   // An operation that is deleted before the engine has taken it has only the user's entry. Any step overrides that.
   const unstarted = entries
-    .filter((entry) => isUserAction(entry) && entry.stage === 'Pending' && entry.message.endsWith(DELETED))
+    .filter((entry) => entry.effect === USER_ABORT && entry.stage === 'Pending')
     .map((entry) => ({ ...entry, effect: 'abandon', message: entry.message.replace(DELETED, ABORTED_EARLY) }));
   const steps = [...unstarted, ...entries.filter((entry) => !isUserAction(entry))];
   const ends = [...new Map(steps.map((entry) => [entry.operation, entry])).values()]

@@ -6,7 +6,7 @@ import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts
 import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { abortability } from '../operations/abortability.ts';
-import { auditUserAction, DELETED } from '../operations/audit.ts';
+import { auditUserAction, DELETED, USER_ABORT } from '../operations/audit.ts';
 import { createClusterView } from '../operations/cluster-view.ts';
 import { requestDeletion } from '../operations/delete.ts';
 import { OperationError } from '../operations/error.ts';
@@ -214,7 +214,7 @@ function lifecycle(shared: Shared) {
       // Apply the limit on slow calls only to a cluster directory, because only there does a delete contact the nodes.
       using _slot = store.directory === undefined ? undefined : shared.slowCalls.take(call.caller.name);
       const outcome = await deleteUnlessTooLate(shared, store, operation);
-      await record(shared, call, operation, DELETED);
+      await record(shared, call, operation, DELETED, USER_ABORT);
       if (outcome === 'marked') await call.cluster.resume(request.name);
       return {};
     },
@@ -289,6 +289,7 @@ async function record(
   { caller, cluster }: Admitted,
   operation: TalosOperation,
   action: string,
+  effect?: typeof USER_ABORT,
 ): ReturnType<typeof operationResponse> {
   const fields = {
     user: caller.name,
@@ -297,7 +298,7 @@ async function record(
     operation: operation.metadata.name,
   };
   log.info(`user ${action}`, fields);
-  await auditUserAction({ store: cluster.store, clock }, operation, `${caller.name} ${action}`).catch(
+  await auditUserAction({ store: cluster.store, clock }, operation, `${caller.name} ${action}`, effect).catch(
     (error: unknown) => log.warn('cannot write the audit trail', { ...fields, error: messageOf(error) }),
   );
   return operationResponse(cluster, operation);
