@@ -112,7 +112,7 @@ describe("an old operation's page", () => {
   it('says that it was aborted, although the controller had not taken it yet', async () => {
     const { management, operations, call } = await aManagedCluster();
     const { operation } = await call('createOperation', { targets: ['talos'] });
-    await call('deleteOperation', {});
+    await call('deleteOperation', { name: operation.name });
 
     expect(await operations.list()).toEqual([]);
     expect(await readFinishedAbort(management.store, operation.name)).toMatchObject({
