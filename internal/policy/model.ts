@@ -43,8 +43,6 @@ export interface ObservedCluster {
   /** Why the cluster could not be read. */
   readonly unavailable?: string | undefined;
   readonly yielded?: Yielded | undefined;
-  /** An older policy that shares a secret with this one and exports the cluster, so that this one need not. */
-  readonly rival?: string | undefined;
   /** All its operations, whoever created them. */
   readonly operations: readonly TalosOperation[];
   /** The operation of the policy's current run is gone, and the store has no record that it completed. */

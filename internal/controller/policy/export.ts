@@ -46,13 +46,13 @@ const CONTENT_ANNOTATION = 'ichor.maesh.dev/export-of';
 export async function exportIfStale(
   context: PolicyContext,
   policy: RotationPolicy,
-  { name, operations, rival }: ObservedCluster,
+  { name, operations }: ObservedCluster,
 ): Promise<void> {
   const { client } = context;
   const { namespace } = policy.metadata;
   const recipients = policy.spec.export?.recipients;
   const cluster = context.clusters.get({ namespace, name });
-  if (recipients === undefined || cluster === undefined || rival !== undefined) return;
+  if (recipients === undefined || cluster === undefined) return;
   const isOwn = await isOwnCluster(context, cluster);
   const store = openKubernetesStore(context.management, cluster.metadata);
   const running = operations.filter(({ status }) => status.phase !== 'Completed');

@@ -105,14 +105,6 @@ function yieldedOn({ policies }: PolicyContext, policy: RotationPolicy, cluster:
   );
 }
 
-/** Finds an older policy that shares a secret with this one and exports the cluster in its place. */
-function rivalOf(context: PolicyContext, policy: RotationPolicy, cluster: TalosCluster): string | undefined {
-  const { namespace } = policy.metadata;
-  return Object.values(yieldedOn(context, policy, cluster)).find(
-    (name) => context.policies.get({ namespace, name })?.spec.export !== undefined,
-  );
-}
-
 async function observeCluster(context: PolicyContext, inputs: Inputs, name: string): Promise<ObservedCluster> {
   const { policy } = inputs;
   const cluster = context.clusters.get({ namespace: policy.metadata.namespace, name });
@@ -129,7 +121,6 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
     ...known,
     ...(isPair && { leaked: await readLeaks(openKubernetesStore(context.management, cluster.metadata)) }),
     yielded,
-    rival: rivalOf(context, policy, cluster),
     ...(yielded['etcd-encryption'] === undefined && (await exportFacts(context, policy, cluster))),
     ...(await liveFacts(context, inputs, cluster, operations)),
   };
@@ -143,9 +134,7 @@ export async function exportFacts(
 ): Promise<LiveFacts> {
   if (!generatesKey(policy) || !(await isOwnCluster(context, cluster))) return {};
   const others = context.policies.list().filter(({ metadata }) => metadata.uid !== policy.metadata.uid);
-  const isExported = [policy, ...others].some(
-    (each) => each.spec.export && selectsCluster(each, cluster) && rivalOf(context, each, cluster) === undefined,
-  );
+  const isExported = [policy, ...others].some((each) => each.spec.export && selectsCluster(each, cluster));
   const failure = context.exportFailures.get(keyOf(cluster.metadata));
   const missing = isExported
     ? failure && `its export fails: ${failure.slice(0, 300)}`

@@ -142,7 +142,7 @@ function isRace(error: unknown): boolean {
 
 /** Exports a cluster, and remembers a failure for every policy that relies on that export. */
 async function exportNoting(context: PolicyContext, policy: RotationPolicy, cluster: ObservedCluster): Promise<void> {
-  if (policy.spec.export === undefined || cluster.rival !== undefined) return;
+  if (policy.spec.export === undefined) return;
   const key = keyOf({ namespace: policy.metadata.namespace, name: cluster.name });
   try {
     await exportIfStale(context, policy, cluster);

@@ -1,3 +1,4 @@
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
@@ -19,16 +20,18 @@ describe('the controller', () => {
     expect(status.conditions.find(({ type }) => type === 'Ready')).toMatchObject(ready);
   });
 
-  it('rotates the secret of a policy that shares another secret with an older policy', async () => {
+  it('rotates and exports for a policy that shares a secret with an older policy', async () => {
     const { policy, management, operations } = await aManagedCluster();
     const policies = objectsOf(management.client, ROTATION_POLICY, CLUSTER.namespace);
     await policy({ talosToken: { interval: '30d' } });
     await management.wait(5_000);
     const spec = { talosToken: { interval: '1m' }, bootstrapToken: { interval: '2m' } };
-    await policies.create('added', { spec: { clusters: { names: [CLUSTER.name] }, ...spec } });
+    const recipients = [await identityToRecipient(await generateX25519Identity())];
+    await policies.create('added', { spec: { clusters: { names: [CLUSTER.name] }, export: { recipients }, ...spec } });
     await management.wait(200_000);
 
     expect((await operations.list()).map((each) => each.spec.rotation.targets)).toEqual([['bootstrap-token']]);
+    expect(management.api.all('secrets').map(({ metadata }) => metadata.name)).toContain(`${CLUSTER.name}-export`);
     expect((await policies.get('added')).status.conditions[0]).toMatchObject({
       status: 'False',
       reason: 'PolicyConflict',
