@@ -18,7 +18,7 @@ import {
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
 import { startIchor } from './ichor-process.ts';
-import { annotateAsPrinted, removeAnnotations, untilAwaited } from './owner-restarts.ts';
+import { annotateAsPrinted, runAsPrinted, untilAwaited } from './owner-restarts.ts';
 import { terminalIn } from './terminal.ts';
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['micromamba'], root: true, linux: true };
@@ -88,7 +88,6 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
     first.kill9();
     firstExit = await first.ended;
     summary = await ichor.run('cluster rotate --skip-workload apps/vault --yes --follow');
-    await removeAnnotations(directory.path, summary, awaited);
     await directory.handBack();
     await publish(cluster, 'after');
   }, 3_600_000);
@@ -121,8 +120,9 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
 
   it('restarts the client that caches its token a second time, and no OnDelete pod', async () => {
     expect(await rollouts('caching')).toBe(2);
-    // These restart for the key too, unless they happen to watch again in time.
-    for (const name of ['traefik', 'prometheus']) expect([1, 2]).toContain(await rollouts(name));
+    // It restarts for the key too, unless it happens to watch again in time.
+    expect([1, 2]).toContain(await rollouts('traefik'));
+    expect(await rollouts('prometheus'), 'its database is in an emptyDir').toBe(0);
     expect(await readOwnersPods()).toBe(ownersPods);
   });
 
@@ -165,8 +165,8 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
   });
 
   it('passes the check after the printed steps, and the applications work', async () => {
-    for (const { command } of await notWorking())
-      succeeded(command, await cluster.kubectl(command.split(' ').slice(1)));
+    for (const { command } of await notWorking()) await runAsPrinted(directory.path, command);
+    expect(await rollouts('prometheus'), 'its step keeps its pod').toBe(0);
 
     await expect.poll(unresolved, EVENTUALLY).toEqual({});
     await ichor.run('cluster status --check');

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
+import { SKIP_RESTART_ANNOTATION } from '../../api/v1alpha1/index.ts';
 import { run } from '../support/run.ts';
 import { succeeded } from '../talos/clients.ts';
 import { waitFor } from '../talos/wait.ts';
@@ -24,28 +25,30 @@ export async function untilAwaited(ichor: IchorProcess, timeoutMs: number): Prom
     .sort();
 }
 
-/** Pastes a printed command into a shell that has the kubeconfig of the cluster directory. */
+/** Pastes a printed command into a shell that has the credentials of the cluster directory. */
 export async function runAsPrinted(directory: string, command: string): Promise<void> {
   const env = {
     KUBECONFIG: join(directory, 'kubeconfig'),
-    PATH: `${dirname(toolPath('kubectl'))}:${process.env.PATH}`,
+    TALOSCONFIG: join(directory, 'talosconfig'),
+    PATH: `${dirname(toolPath('kubectl'))}:${dirname(toolPath('talosctl'))}:${process.env.PATH}`,
   };
   process.stderr.write(`$ ${command}\n`);
   succeeded(command, await run('sh', ['-c', `${VAULT}\n${command}`], { env, timeoutMs: 120_000 }));
 }
 
-/** Lets a rotation continue without the restart of `namespace/Kind/name`, in the way of the example that it printed. */
+/** Lets a rotation continue without the restart of `namespace/Kind/name`, with the annotation that it printed. */
 export async function annotateAsPrinted(directory: string, printed: string, owner: string): Promise<void> {
-  const [, annotation] = /as in: kubectl -n \S+ annotate \S+ (.*)/.exec(printed) ?? [];
+  const [, annotation] = /^\s*kubectl -n \S+ annotate \S+ (\S+=for-.*)$/m.exec(printed) ?? [];
   expect(annotation, printed.slice(-2_000)).toBeDefined();
   const [namespace, kind, name] = owner.split('/');
   await runAsPrinted(directory, `kubectl -n ${namespace} annotate ${kind.toLowerCase()}/${name} ${annotation}`);
 }
 
-/** Takes the summary's step for the annotations that let a rotation continue. */
-export async function removeAnnotations(directory: string, summary: string, owners: readonly string[]): Promise<void> {
-  const [, annotation] = /Remove the annotation (\S+) from/.exec(summary) ?? [];
-  expect(annotation, summary.slice(-2_000)).toBeDefined();
+/** Removes the skip annotations that let a rotation continue. */
+export async function removeAnnotations(directory: string, owners: readonly string[]): Promise<void> {
   for (const [namespace, kind, name] of owners.map((owner) => owner.split('/')))
-    await runAsPrinted(directory, `kubectl -n ${namespace} annotate ${kind.toLowerCase()}/${name} ${annotation}-`);
+    await runAsPrinted(
+      directory,
+      `kubectl -n ${namespace} annotate ${kind.toLowerCase()}/${name} ${SKIP_RESTART_ANNOTATION}-`,
+    );
 }

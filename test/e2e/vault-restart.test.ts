@@ -83,9 +83,14 @@ describeReal('a default CA rotation beside Vault', NEEDS, () => {
     expect(await nextLogin()).toBe(true);
   });
 
-  it('passes the check, also without the annotation', { timeout: 960_000 }, async () => {
+  it('passes the check, also without the annotation, and the next plan waits again with it', {
+    timeout: 960_000,
+  }, async () => {
     await expectCheckPasses(directory.path, ['--dir', directory.path]);
-    await removeAnnotations(directory.path, printed, [VAULT]);
+    expect(await ichor.run('cluster rotate-ca --dry-run')).toMatch(
+      /the rotation waits until you restart .*: apps\/vault\./,
+    );
+    await removeAnnotations(directory.path, [VAULT]);
     await expectCheckPasses(directory.path, ['--dir', directory.path]);
   });
 });

@@ -12,6 +12,7 @@ import {
 } from '../../pkg/kube/index.ts';
 import { readBudgets } from '../../pkg/kube/nodes/budgets.ts';
 import { podRisksOf } from '../../pkg/kube/nodes/drain-risks.ts';
+import { emptyDirsOf } from '../../pkg/kube/workloads/empty-dirs.ts';
 import { podsOnNodes } from '../../pkg/kube/workloads/pods.ts';
 import { writeCertificates } from '../../pkg/pki/index.ts';
 import { CONTROL_PLANE_TOOLS, type ControlPlane, startControlPlane } from '../integration/kube/control-plane.ts';
@@ -95,10 +96,10 @@ describeReal("Ichor's handling of workloads, on a real control plane", { tools: 
     await create('/apis/policy/v1/namespaces/default/poddisruptionbudgets', { metadata: { name: 'strict' }, spec });
 
     const pods = await podsOnNodes(client, ['cp2']);
+    expect(emptyDirsOf(pods[0])).toMatchObject({ others: ['data'], node: 'cp2' });
     expect(podRisksOf(pods)).toEqual({
       barePods: ['default/cache'],
       storageDaemons: [],
-      emptyDirPods: ['default/cache'],
       storagePods: [],
     });
     await expect

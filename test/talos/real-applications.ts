@@ -13,10 +13,12 @@ import { waitFor } from './wait.ts';
 
 const VERSIONS = { vault: '2.0.1', traefik: '3.7.1', prometheus: '2.34.0' };
 
-/** Where the workloads of `real-applications.yaml` and `prometheus-stack.yaml` listen on the worker. */
+/** Where the workloads of `real-applications.yaml` and `prometheus-stack.yaml` listen on the last node. */
 const PORTS = {
   vault: 8200,
   traefik: 8000,
+  'traefik-file': 8001,
+  'traefik-empty': 8002,
   prometheus: 9090,
   caching: 9191,
   rereading: 9192,
@@ -31,15 +33,15 @@ export async function applicationImages(): Promise<string[]> {
   return [await ensurePackagedImages(VERSIONS)];
 }
 
-/** Starts a control plane and a worker, with kube-proxy and the images of the applications. */
-export async function clusterForApplications(name: string): Promise<TalosCluster> {
+/** Starts a control plane and by default a worker, with kube-proxy and the images of the applications. */
+export async function clusterForApplications(name: string, workers = 1): Promise<TalosCluster> {
   const images = await applicationImages();
-  return talosCluster({ name, controlPlanes: 1, workers: 1, images, patches: { controlPlane: [KUBE_PROXY_PATCH] } });
+  return talosCluster({ name, controlPlanes: 1, workers, images, patches: { controlPlane: [KUBE_PROXY_PATCH] } });
 }
 
 /** Applies the named workloads, and the objects that all of them share. */
 async function applyManifests(cluster: TalosCluster, names: readonly string[]): Promise<void> {
-  const files = ['real-applications.yaml', 'prometheus-stack.yaml'];
+  const files = ['real-applications.yaml', 'prometheus-stack.yaml', 'traefik-volumes.yaml'];
   const texts = await Promise.all(files.map((file) => readFile(join(import.meta.dirname, file), 'utf8')));
   const input = texts
     .flatMap((text) => parseAllDocuments(text).map((document) => document.toJS()))
@@ -53,6 +55,14 @@ async function applyManifests(cluster: TalosCluster, names: readonly string[]): 
 export async function installPrometheusStack(cluster: TalosCluster): Promise<void> {
   await applyManifests(cluster, ['prometheus-main']);
   await waitFor('Prometheus', 300_000, () => call(cluster, 'prometheus', '/-/ready'), 2_000);
+}
+
+/** Installs one Traefik that writes a file into its emptyDir and one that does not, and waits until both route. */
+export async function installTraefiks(cluster: TalosCluster): Promise<void> {
+  const names = ['traefik-file', 'traefik-empty'] as const;
+  await applyManifests(cluster, names);
+  await publish(cluster, 'before');
+  for (const name of names) await waitFor(name, 300_000, () => call(cluster, name, '/before'), 2_000);
 }
 
 /** Installs the applications that Ichor can restart, and waits until Traefik and Prometheus answer. */
@@ -93,7 +103,7 @@ export async function call(
   path: string,
   request: RequestInit = {},
 ): Promise<string> {
-  const url = `http://${cluster.machine('w1').address}:${PORTS[name]}${path}`;
+  const url = `http://${cluster.machines.at(-1).address}:${PORTS[name]}${path}`;
   const response = await fetch(url, { ...request, signal: AbortSignal.timeout(20_000) });
   const body = await response.text();
   if (!response.ok) throw new Error(`${name} answered ${response.status}: ${body}`);
