@@ -4,11 +4,16 @@ import { shellQuote } from '../../../pkg/files/index.ts';
 import { laneOn } from '../../lane/lane.ts';
 import type { LaneCluster, LaneReport } from '../../lane/model.ts';
 import { problemWith } from '../../lane/options.ts';
+import { STEPS } from '../../lane/steps/index.ts';
+import { type Asking, factsOf } from '../../operations/admission/facts.ts';
 import { toEnd } from '../../operations/admission/steps.ts';
+import { trackedKeysRefusal } from '../../operations/admission/tracked-keys.ts';
+import { refusalError } from '../../operations/admission/ways-out.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { finishCredentials } from '../../operations/handoff/finish.ts';
-import { hasUnfinishedRotation, operationUnderWay } from '../../operations/operations.ts';
+import { draftOperation, hasUnfinishedRotation, operationUnderWay } from '../../operations/operations.ts';
+import { specOf } from '../../operations/request.ts';
 import { waitNotice } from '../../operations/wait-notice.ts';
 import { removesCopy } from '../../rotation/owner-steps/afterwards.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
@@ -139,10 +144,20 @@ async function prepare(
   await checkLiveName(expectedName(target, invocation), view);
   const heading = await clusterHeading(target, view);
   output.say(heading);
+  await refuseTrackedKeys({ store, view, clock }, list(options, 'only'));
   if ((await files.read()).talosconfig === undefined || target.kind === 'controller') {
     const onWaiting = waitNotice(clock, (line) => output.say(line));
     for (const line of await finishCredentials({ store, files, view, clock, makeKubeconfig: false, onWaiting }))
       output.say(line);
   }
   return { heading, cluster: await clusterIdentity(target, view) };
+}
+
+/** Refuses at once what would stop a test rotation. Each changes the bundle, and a whole run has a hand-off. */
+async function refuseTrackedKeys(cluster: Asking, only: readonly string[] | undefined): Promise<void> {
+  if (only && !STEPS.some(({ id, disturbs }) => disturbs && only.includes(id))) return;
+  const spec = specOf({ command: 'rotate', targets: [only === undefined ? 'talos' : 'etcd'], rotation: {}, given: {} });
+  const [facts, operation] = [factsOf(cluster), draftOperation(spec, cluster.clock.now())];
+  const refusal = await trackedKeysRefusal(facts, operation);
+  if (refusal !== undefined) throw await refusalError({ kind: 'rotate', operation }, refusal, facts);
 }

@@ -161,6 +161,15 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     await ok('cluster status --check');
   });
 
+  it('is refused before the first step of a verification', async () => {
+    const { run } = await aRepository('secrets.yaml');
+
+    const refused = await run('cluster verify --yes');
+
+    exited(refused, 'refused');
+    expect(refused.stderr).toContain('Encrypt the bundle');
+  });
+
   it('only warns of a tracked source', async () => {
     const { ok } = await aRepository('next.yaml');
 
