@@ -7,6 +7,7 @@ import {
   POLL,
   POSTGRES,
   PROMETHEUS,
+  READS_ONCE,
   REBOOTS,
   ROLLING_CA,
   VAULT,
@@ -251,6 +252,31 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     CA,
     { containers: [[WATCH, { ...POLL, ca: 'never' }]] },
     { mishap: { what: 'rollover', stage: 'Issuing', seconds: 1 } },
+  ),
+  'the repair of a workload that is cut off fails, and a rare poll still works': clusterWith(
+    '1+0',
+    [
+      {
+        ...{ kind: 'StatefulSet', replicas: 3, startSeconds: 25, isParallel: true, placement: 'local' },
+        containers: [
+          [
+            { ...POLL, ca: 'never' },
+            { ...READS_ONCE, calls: 'poll', every: 5 },
+            { ...READS_ONCE, calls: 'start', every: 1 },
+          ],
+        ],
+      },
+      {
+        ...{ kind: 'Database', replicas: 3, startSeconds: 3, past: 'young' },
+        containers: [
+          [
+            { ...POLL, every: 2_400, ca: 'slowly' },
+            { ...POLL, every: 5, ca: 'never' },
+          ],
+        ],
+      },
+    ],
+    { seed: 270_108_002, mishap: { what: 'failed-repair', stage: 'Done', seconds: 170 }, onBlock: 'skip' },
   ),
   'a workload on a single node does not return': aScenario(
     '1+0',

@@ -1,7 +1,8 @@
 // What the owner does to applications, as with kubectl.
 import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { toTime } from '../../../pkg/kube/index.ts';
-import { stopContainer } from './world/containers.ts';
+import { stopsIn } from './printed.ts';
+import { restartThroughTalos } from './world/containers.ts';
 import { deletePod } from './world/kubelet.ts';
 import {
   type App,
@@ -67,11 +68,12 @@ export async function reload(site: Site, app: App): Promise<void> {
   for (const { run } of livePods(app)) for (const { ca } of run?.clients ?? []) ca.value = run.files.ca;
 }
 
-/** Stops the containers of one pod at a time, as with talosctl, once the printed four minutes have passed. */
-export async function restartContainers(site: Site, app: App): Promise<void> {
+/** Runs a step's calls of `talosctl restart` as printed, once its four minutes have passed, and awaits each pod. */
+export async function restartContainers(site: Site, app: App, step: string): Promise<void> {
   await pass(site, 240);
-  for (const pod of livePods(app).filter(({ run }) => run)) {
-    for (const container of app.spec.containers.keys()) stopContainer(site, pod, container, 'owner');
+  for (const stops of Map.groupBy(stopsIn(step), ({ id }) => id.split(':')[0]).values()) {
+    for (const { address, id } of stops)
+      restartThroughTalos(site, site.world.at(address) ?? site.world.find(address), id, 'owner');
     await pass(site, app.spec.startSeconds + 10);
   }
 }

@@ -1,37 +1,13 @@
-import {
-  type OperationStatus,
-  type Remedy,
-  SKIP_RESTART_ANNOTATION,
-  type WorkloadRow,
-} from '../../../api/v1alpha1/index.ts';
+import { type OperationStatus, SKIP_RESTART_ANNOTATION, type WorkloadRow } from '../../../api/v1alpha1/index.ts';
 import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
 import { type Block, type Check, type Fail, names, rowOf, type Scene, type Status } from './checks/check.ts';
-import {
-  annotate,
-  awaitStart,
-  giveUp,
-  heal,
-  makeRoom,
-  pass,
-  reload,
-  replacePods,
-  restartContainers,
-  rolloutRestart,
-} from './hands.ts';
-import { podsToGiveUp, skipValueIn } from './printed.ts';
+import { awaitStart, giveUp, heal, makeRoom, pass, replacePods, restartContainers, rolloutRestart } from './hands.ts';
+import { podsToGiveUp, skipValueIn, stopsIn } from './printed.ts';
 import type { Scenario } from './scenario.ts';
+import { expectWarning, renewTokens, takeSteps } from './steps.ts';
 import { type Result, type Terminal, TIMEOUT_SECONDS } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
-import {
-  type App,
-  isHung,
-  isSick,
-  isUnderWay,
-  type Pod,
-  type Site,
-  servingCount,
-  usesStaleToken,
-} from './world/model.ts';
+import { type App, isHung, isSick, isUnderWay, type Pod, type Site, servingCount } from './world/model.ts';
 import { restorePower } from './world/nodes.ts';
 import { lacksRoom } from './world/room.ts';
 
@@ -168,17 +144,9 @@ async function abort(session: Session): Promise<void> {
 /** Takes a remedy, if there is one that the owner can take. */
 async function unblock(session: Session, { reason, message = '', remedies = [] }: Block): Promise<boolean> {
   const { scenario, site } = session;
-  if (reason === 'OldTokensInUse' && remedies[0]?.action !== 'run') {
-    for (const app of site.apps.filter(usesStaleToken)) {
-      heal(site, app);
-      await replacePods(site, app);
-    }
-    // Ichor looks at the count of stale uses again after five minutes.
-    await pass(site, 300);
-    return true;
-  }
+  if (reason === 'OldTokensInUse' && remedies[0]?.action !== 'run') return renewTokens(session, remedies[0]);
   if (await repairNode(session, message)) return true;
-  if (reason === 'AwaitingWorkloadRestarts' && scenario.onBlock !== 'skip') return takeSteps(site, remedies[0]);
+  if (reason === 'AwaitingWorkloadRestarts' && scenario.onBlock !== 'skip') return takeSteps(session, remedies[0]);
   const named = site.apps.filter((app) => names(message, app));
   const fixable = named.filter(
     (app) =>
@@ -194,24 +162,6 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
   for (const app of fixable) await repairApp(site, app, message);
   const again = remedies.find(({ args }) => args?.join(' ') === 'operation resume');
   return again ? runRemedy(session, again.args) : fixable.length > 0;
-}
-
-/** Takes the printed step for each workload that holds the switch. Returns whether there was one. */
-async function takeSteps(site: Site, { description = '' }: Partial<Remedy> = {}): Promise<boolean> {
-  const steps = description.split(/(?=For apps\/)/);
-  const awaited = site.apps.filter((app) => names(description, app));
-  for (const app of awaited) {
-    const step = steps.find((each) => names(each, app));
-    if (app.pods.some(isSick)) {
-      heal(site, app);
-      await awaitStart(site, app);
-    }
-    if (step.includes('talosctl restart')) await restartContainers(site, app);
-    else if (step.includes('reload')) await reload(site, app);
-    else await replacePods(site, app);
-    if (step.includes(SKIP_RESTART_ANNOTATION)) annotate(site, app, skipValueIn(step));
-  }
-  return awaited.length > 0;
 }
 
 async function runRemedy({ scene, terminal, fail }: Session, args: readonly string[]): Promise<boolean> {
@@ -264,19 +214,22 @@ export async function lookAfter(session: Session): Promise<void> {
   await look(session, 400);
 }
 
-async function answerAlarm(session: Session, app: App, { command, outcome }: WorkloadRow): Promise<void> {
+async function answerAlarm(session: Session, app: App, row: WorkloadRow): Promise<void> {
   const { site, scenario } = session;
+  const { command = '', note = '', dismissal = '', outcome } = row;
   if (scenario.onAlarm === 'delete' && !site.apps.some(({ needed }) => needed === app)) {
     for (const pod of app.pods) deletePod(site, pod, 'owner');
     Object.assign(app, { isDeleted: true, replicas: 0 });
   } else if (scenario.onAlarm === 'dismiss' && app.spec.kind !== 'Database') {
     site.tell(`the owner dismisses the alarm of ${app.spec.name}`);
-    app.annotations = { ...app.annotations, [SKIP_RESTART_ANNOTATION]: 'true' };
+    app.annotations = { ...app.annotations, [SKIP_RESTART_ANNOTATION]: skipValueIn(dismissal) ?? 'true' };
   } else if (lacksRoom(site, app)) makeRoom(site);
   else if (outcome === 'Down') heal(site, app);
   else {
     if (scenario.mishap?.what === 'failed-repair') app.breaks = () => true;
-    if (command?.includes('rollout restart')) rolloutRestart(site, app);
+    if (stopsIn(command).length > 0) return restartContainers(site, app, command);
+    expectWarning(session, app, note);
+    if (command.includes('rollout restart')) rolloutRestart(site, app);
     else await replacePods(site, app, () => look(session));
   }
 }

@@ -46,6 +46,11 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'the owner has allowed more time': rewritten('operation resume', 'operation resume --drain-timeout 15m'),
     'the last block is another': rewritten(/: blocked: .*/, ': blocked: etcd has no leader'),
   },
+  'a moved pod preempts one that holds data, on a node that does not reboot': {
+    'Ichor evicted the pod': rewritten('the preemption of', 'the eviction of'),
+    'no drained pod has a higher priority': withApps({ priority: 0 }),
+    'no drain came first': without(/: cordoning it /),
+  },
   'a moved pod preempts a workload, and no reboot waits for that': {
     'Ichor evicted the workload': rewritten('stops: preemption', 'stops: eviction'),
     'no drained pod has a higher priority': withApps({ priority: 0 }),

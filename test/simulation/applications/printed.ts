@@ -13,3 +13,8 @@ export function podsToGiveUp({ apps }: Site, text: string): Pod[] {
 
 /** The value that this text gives the skip annotation. */
 export const skipValueIn = (text: string): string | undefined => SKIP.exec(text)?.[1];
+
+/** The calls of `talosctl restart` in this text, in order. */
+export function stopsIn(text: string): { readonly address: string; readonly id: string }[] {
+  return [...text.matchAll(/talosctl -n (\S+) restart -k ([\w/:-]+)/g)].map(([, address, id]) => ({ address, id }));
+}

@@ -1,4 +1,5 @@
 import { reboots } from './builders.ts';
+import { ERASES_DATA } from './checks/data.ts';
 import { explainedBy, LONG_OUTAGE, type Outage } from './long-outage.ts';
 import { drainsOf, type Pin, timesOf, told } from './pin.ts';
 import type { Finding } from './run.ts';
@@ -46,6 +47,13 @@ function preemptedFor(outage: Outage): number {
   return (timesOf(outage, ' has rebooted ').at(-1) ?? preemptedAt) - preemptedAt + app.startSeconds;
 }
 
+/** Whether the pod that lost its data was preempted after a drain had evicted one of a higher priority. */
+function isDisplaced(failure: Finding): boolean {
+  const [drain, [app]] = [drainsOf(failure).at(-1), failure.apps];
+  const isPreempted = failure.message.startsWith('the preemption of ');
+  return isPreempted && drain !== undefined && evictedIn(drain).some((each) => priorityOf(each) > priorityOf(app));
+}
+
 /** Whether a drain stopped for a slow start, and had evicted a replica that only the drained node had room for. */
 function stallsBesideReplica(drain: Finding, failure: Finding): boolean {
   const [, node] = /(\S+): cordoning it /.exec(drain.story[0]);
@@ -72,6 +80,14 @@ export const ROOM_PINS: Readonly<Record<string, Pin>> = {
     ),
     rules: [LONG_OUTAGE],
     when: explainedBy(preemptedFor),
+  },
+  'a moved pod preempts one that holds data, on a node that does not reboot': {
+    scenario: reboots('1+1', [
+      { memory: 5, priority: 100, startsOn: ['cp1'] },
+      { memory: 5, emptyDir: 'db', startsOn: ['w1'] },
+    ]),
+    rules: [ERASES_DATA],
+    when: isDisplaced,
   },
   'the pods without room differ in priority': {
     scenario: reboots('1+1', [

@@ -128,8 +128,8 @@ export function watch(site: Site, fail: Fail): { scene: Scene; checks: Check[] }
     for (const check of checks) check.tick?.();
   };
   site.onStop = (pod, cause) => {
-    if (!['owner', 'power loss', 'preemption'].includes(cause))
-      for (const check of checks) check.stopping?.(pod, cause);
+    if (cause === 'preemption') for (const check of checks) check.preempted?.(pod);
+    else if (cause !== 'owner' && cause !== 'power loss') for (const check of checks) check.stopping?.(pod, cause);
   };
   return { scene, checks };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createMint } from '../../../internal/simulator/index.ts';
-import { clusterWith, KEY, POSTGRES, PROMETHEUS, VAULT } from '../applications/builders.ts';
+import { clusterWith, KEY, POSTGRES, PROMETHEUS, REBOOTS, VAULT } from '../applications/builders.ts';
 import { run, type Scenario } from '../harness/index.ts';
 import { journey } from '../journeys/found.ts';
 import type { Patch } from '../patched.ts';
@@ -39,7 +39,13 @@ const DROPS_TARGET = edit(
   "targets.includes(target) && target !== 'cluster-identity');",
 );
 
-const REPLACES_DATABASES = edit('internal/rotation/workloads/verdict.ts', "emptyDir === 'database'", 'false');
+const REPLACES_DATABASES = edit(
+  'internal/rotation/workloads/verdict.ts',
+  'facts.dataPods !== undefined && !facts.isDataErased',
+  'false',
+);
+
+const NEVER_ASKS = edit('internal/rotation/reboot/losses.ts', "status.stage === 'Pending'", 'false');
 
 const NEVER_HOLDS = edit('internal/rotation/workloads/switch-hold.ts', '!isUrgent(operation)', 'false');
 
@@ -186,6 +192,12 @@ const DIRECTED: readonly Directed[] = [
     name: 'a new token key replaces a pod with a database in an emptyDir',
     edits: [REPLACES_DATABASES],
     run: clusterWith('1+0', [PROMETHEUS], { flags: KEY }),
+    fails: /^W9 /,
+  },
+  {
+    name: 'reboots erase a database without a question',
+    edits: [NEVER_ASKS],
+    run: clusterWith('1+0', [PROMETHEUS], { flags: REBOOTS }),
     fails: /^W9 /,
   },
   {

@@ -3,12 +3,11 @@ import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { beginReboot } from '../../../internal/simulator/index.ts';
 import { clusterWith } from '../applications/builders.ts';
 import { isAnnotated } from '../applications/checks/check.ts';
-import { dataSurvives } from '../applications/checks/data.ts';
+import { dataSurvives, ERASES_DATA } from '../applications/checks/data.ts';
 import { giveUp, pass, rolloutRestart } from '../applications/hands.ts';
 import { setUp, watch } from '../applications/run.ts';
 import type { AppSpec } from '../applications/world/model.ts';
 
-const ERASES = 'W9 no rotation erases data that its owner has not given up';
 const FILE: Partial<AppSpec> = { emptyDirs: [{ name: 'data', holds: 'file' }] };
 
 /** A rotation that has just begun under one application, with the test in Ichor's place. */
@@ -31,9 +30,9 @@ async function begun(spec: Partial<AppSpec>) {
 }
 
 it.each<[string, 'reboot' | 'rollout', Partial<AppSpec>, string[]]>([
-  ['a file', 'reboot', FILE, [ERASES]],
-  ['a file', 'rollout', FILE, [ERASES]],
-  ['the databases of two replicas', 'rollout', { replicas: 2, emptyDir: 'db' }, [ERASES]],
+  ['a file', 'reboot', FILE, [ERASES_DATA]],
+  ['a file', 'rollout', FILE, [ERASES_DATA]],
+  ['the databases of two replicas', 'rollout', { replicas: 2, emptyDir: 'db' }, [ERASES_DATA]],
   ['the files of two replicas', 'rollout', { ...FILE, replicas: 2 }, []],
   ['a file beside a writable claim', 'rollout', { ...FILE, claim: 'writable' }, []],
   ["an init container's file", 'reboot', { initSeconds: 2, emptyDirs: [{ name: 'data', holds: 'init-file' }] }, []],
@@ -45,7 +44,7 @@ it('lets reboots erase a pod that was given up, and its successor, which a rollo
   const { site, app, after } = await begun(FILE);
   giveUp(site, app.pods);
 
-  expect([await after('reboot'), await after('reboot'), await after('rollout')]).toEqual([[], [], [ERASES]]);
+  expect([await after('reboot'), await after('reboot'), await after('rollout')]).toEqual([[], [], [ERASES_DATA]]);
 });
 
 it('objects to a refusal for a pod with nothing to lose, or one that was given up', async () => {

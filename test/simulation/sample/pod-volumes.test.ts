@@ -35,7 +35,8 @@ it("dates an init container's file before its end, and a database after it", asy
   const later = (name: string) => files(name).filter(({ size, modifiedAt }) => size > 0 && modifiedAt > finishedAt);
 
   expect(files('config')).toMatchObject([{ name: 'config.yaml' }]);
-  expect([later('config'), later('sockets'), files('unknown')]).toEqual([[], [], []]);
+  expect([later('config'), later('sockets')]).toEqual([[], []]);
+  expect(() => files('unknown')).toThrow('no such file or directory');
   expect(later('state')).toMatchObject([{ name: 'wal/00000000' }]);
   expect(files('damaged').at(-1)).toMatchObject({ name: 'wal', error: 'input/output error' });
 });

@@ -49,7 +49,7 @@ describe('a pod with a database in an emptyDir', () => {
 
     expect([reason, desk.fates()], desk.story.join('\n')).toEqual(['AwaitingWorkloadRestarts', [[0, 0, 0]]]);
     expect(remedies[0].description).toMatch(/talosctl -n \S+ restart -k apps\/alder-0:c0:\w{12}/);
-    await restartContainers(desk.site, desk.apps[0]);
+    await restartContainers(desk.site, desk.apps[0], remedies[0].description);
     const { code, text } = await desk.rotate(DEFAULT_CA);
     expect([code, desk.fates(), desk.cutOff(), desk.apps[0].revisions.length], text).toEqual([0, [ONCE], [], 1]);
   });

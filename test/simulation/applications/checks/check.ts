@@ -66,6 +66,8 @@ export interface Check {
   tick?(): void;
   /** Called just before a pod stops while Ichor is at work. */
   stopping?(pod: Pod, cause: StopCause): void;
+  /** Called in its place if the scheduler preempts the pod. */
+  preempted?(pod: Pod): void;
   /** Called as the owner runs a command. */
   command?(line: string): void;
   /** Called whenever a running command logs that it acts, waits or is blocked. */

@@ -1,5 +1,5 @@
 import { dataOf, emptyDirsOf } from '../world/empty-dirs.ts';
-import { type AppSpec, type Pod, SAFE_TO_EVICT } from '../world/model.ts';
+import { type AppSpec, type Pod, SAFE_TO_EVICT, type StopCause } from '../world/model.ts';
 import { hasIchorsCordon } from '../world/nodes.ts';
 import { type Check, type Fail, isDefault, isSkipped, type Scene } from './check.ts';
 
@@ -27,6 +27,8 @@ export function protectedDataOf(scene: Pick<Scene, 'world'>, pod: Pod): string[]
     .map(({ name }) => name);
 }
 
+export const ERASES_DATA = 'W9 no rotation erases data that its owner has not given up';
+
 /**
  * W9: under the defaults, no rotation erases a pod's data that its owner has not given up. Ichor asks about reboots
  * only before its first change, so a drain or a reboot may erase what a pod began to hold later. It never asks about a
@@ -47,6 +49,15 @@ export function dataSurvives(scene: Scene, fail: Fail): Check {
     return isRebooted && (spec.kind === 'Pod' || isNamed || protectedDataOf(scene, pod).length > 0);
   }
 
+  function stopping(pod: Pod, cause: StopCause): void {
+    const volumes = protectedDataOf(scene, pod);
+    if (volumes.length === 0 || cause === 'restart in place' || !isDefault(scene)) return;
+    if (isGivenUp(pod) || isSkipped(scene, pod.app)) return;
+    const isDrained = cause !== 'rollout' && (pod.movesAt !== undefined || hasIchorsCordon(scene.world.find(pod.node)));
+    if ((cause === 'reboot' || cause === 'preemption' || isDrained) && isLeftToReboots(pod)) return;
+    fail(ERASES_DATA, `the ${cause} of ${pod.name} on ${pod.node} erases ${volumes.join(', ')}`);
+  }
+
   return {
     command(line) {
       if (!hasBegun && line.startsWith('cluster rotate'))
@@ -62,18 +73,8 @@ export function dataSurvives(scene: Scene, fail: Fail): Check {
       // A pod may end with a loss of power, which is not Ichor's doing.
       for (const pod of heldAtStart) if (scene.powerless.has(pod.node)) heldAtStart.delete(pod);
     },
-    stopping(pod, cause) {
-      const volumes = protectedDataOf(scene, pod);
-      if (volumes.length === 0 || cause === 'restart in place' || !isDefault(scene)) return;
-      if (isGivenUp(pod) || isSkipped(scene, pod.app)) return;
-      const isDrained =
-        cause !== 'rollout' && (pod.movesAt !== undefined || hasIchorsCordon(scene.world.find(pod.node)));
-      if ((cause === 'reboot' || isDrained) && isLeftToReboots(pod)) return;
-      fail(
-        'W9 no rotation erases data that its owner has not given up',
-        `the ${cause} of ${pod.name} on ${pod.node} erases ${volumes.join(', ')}`,
-      );
-    },
+    stopping,
+    preempted: (pod) => stopping(pod, 'preemption'),
     refused(named) {
       for (const pod of named) {
         if (isGivenUp(pod)) fail('W9 a rotation asks about a pod once', `${pod.name} has been given up`);

@@ -57,7 +57,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
     const isOld = ({ createdAt }: Pod): boolean => createdAt <= published.at + REWRITE_MS;
     const isHeld =
       app.webhook || soundCount(app) < app.replicas || world.machines().some(({ name }) => holds(app, name));
-    const isOwners = kind === 'Database' || strategy === 'OnDelete' || isCsiPlugin || isHeld;
+    const isOwners = kind === 'Database' || kind === 'Pod' || strategy === 'OnDelete' || isCsiPlugin || isHeld;
     return isOwners && app.pods.some(isOld) && !isAnnotated(scene, app);
   }
 

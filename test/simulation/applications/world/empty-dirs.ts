@@ -10,11 +10,8 @@ export const TOKEN_VOLUME = 'kube-api-access';
 /** The ConfigMap volume of an application with `mountsRootCa`. */
 export const ROOT_CA_VOLUME = 'root-ca';
 
-/** An emptyDir of which only the name is known. It holds a database if that ends in `db` or `data`, and else nothing. */
-const named = (name: string): EmptyDir => ({ name, holds: /(^|-)(db|data)$/.test(name) ? 'database' : 'nothing' });
-
 export function emptyDirsOf({ emptyDir, emptyDirs = [] }: AppSpec): readonly EmptyDir[] {
-  return emptyDir ? [named(emptyDir), ...emptyDirs] : emptyDirs;
+  return emptyDir ? [{ name: emptyDir, holds: emptyDir === 'db' ? 'database' : 'nothing' }, ...emptyDirs] : emptyDirs;
 }
 
 function writingOf({ world }: Pick<Site, 'world'>, { initAt, startedAt, run, readyChangedAt }: Pod): Writing {
@@ -28,17 +25,14 @@ export function dataOf(site: Pick<Site, 'world'>, pod: Pod): EmptyDir[] {
   return hasWritten(writingOf(site, pod)) ? emptyDirsOf(pod.app.spec).filter(isData) : [];
 }
 
-/**
- * A pod's volumes exist from the start of its init container until the pod has ended. A test may show Ichor more
- * emptyDirs than the application's spec has, so every name exists.
- */
+/** A pod's volumes exist from the start of its init container until the pod has ended. */
 export function findVolumes(site: Site, machine: SimMachine, uid: string): PodVolumes | undefined {
   const pod = site.apps.flatMap(({ pods }) => pods).find((each) => each.uid === uid && each.node === machine.name);
   if (pod === undefined || (pod.initAt ?? pod.startedAt) === undefined) return undefined;
   const { spec } = pod.app;
   return {
     ...writingOf(site, pod),
-    emptyDir: (name) => emptyDirsOf(spec).find((each) => each.name === name) ?? named(name),
+    emptyDir: (name) => emptyDirsOf(spec).find((each) => each.name === name),
     withCa: [`projected/${TOKEN_VOLUME}`, ...(spec.mountsRootCa ? [`configmap/${ROOT_CA_VOLUME}`] : [])],
     ca: pod.run?.files.ca,
   };
