@@ -39,6 +39,13 @@ export async function clusterForApplications(name: string, workers = 1): Promise
   return talosCluster({ name, controlPlanes: 1, workers, images, patches: { controlPlane: [KUBE_PROXY_PATCH] } });
 }
 
+/** Without a worker, the applications run on the control plane. */
+function placementIn({ machines }: TalosCluster): object {
+  return machines.length > 1
+    ? {}
+    : { tolerations: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' }] };
+}
+
 /** Applies the named workloads, and the objects that all of them share. */
 async function applyManifests(cluster: TalosCluster, names: readonly string[]): Promise<void> {
   const files = ['real-applications.yaml', 'prometheus-stack.yaml', 'traefik-volumes.yaml'];
@@ -46,7 +53,10 @@ async function applyManifests(cluster: TalosCluster, names: readonly string[]): 
   const input = texts
     .flatMap((text) => parseAllDocuments(text).map((document) => document.toJS()))
     .filter(({ apiVersion, metadata }) => apiVersion !== 'apps/v1' || names.includes(metadata.name))
-    .map((object) => JSON.stringify(object))
+    .map((object) => {
+      if (object.apiVersion === 'apps/v1') Object.assign(object.spec.template.spec, placementIn(cluster));
+      return JSON.stringify(object);
+    })
     .join('\n');
   succeeded('apply', await cluster.kubectl(['apply', '-f', '-'], { input }));
 }
@@ -133,7 +143,7 @@ export async function logsInToVault(cluster: TalosCluster, client: KubeClient): 
 /** Creates a pod that answers with `name`, and an Ingress for it at `/name`. */
 export async function publish(cluster: TalosCluster, name: string): Promise<void> {
   for (const line of [
-    `run ${name} --image=ichor/web:1 --env=POD=${name} --port=8080 --expose`,
+    `run ${name} --image=ichor/web:1 --env=POD=${name} --port=8080 --expose --overrides=${JSON.stringify({ spec: placementIn(cluster) })}`,
     `create ingress ${name} --rule=/${name}=${name}:8080`,
   ])
     succeeded(line, await cluster.kubectl(['-n', 'default', ...line.split(' ')]));
