@@ -24,6 +24,7 @@ export const RELEASES = [
   'e077bdcd',
   'a96cfd8b',
   '88ad189d',
+  '5c4021a4',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

@@ -57,6 +57,7 @@ const COMMANDS_SINCE = {
   e077bdcd: [],
   a96cfd8b: [],
   '88ad189d': [],
+  '5c4021a4': [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */
