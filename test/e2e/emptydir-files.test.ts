@@ -66,7 +66,7 @@ describeReal('default rotations of a single node whose pods hold data in emptyDi
       bundle: readFileSync(join(directory.path, 'secrets.yaml'), 'utf8'),
       files: readdirSync(directory.path),
       actions: readAudit(directory.path).length,
-      boot: await cluster.machine('cp1').bootId(),
+      boot: cluster.machine('cp1').bootId(),
       prometheus: await podOf('prometheus'),
     });
     const before = await state();
@@ -83,6 +83,6 @@ describeReal('default rotations of a single node whose pods hold data in emptyDi
     for (const command of commands) await runAsPrinted(directory.path, command);
     await ichor.run('cluster rotate --only etcd --yes --follow');
 
-    expect(await cluster.machine('cp1').bootId()).not.toBe(before.boot);
+    expect(cluster.machine('cp1').bootId()).not.toBe(before.boot);
   });
 });
