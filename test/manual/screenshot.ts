@@ -38,8 +38,6 @@ export async function takeScreenshot(directory: string): Promise<{ png: Uint8Arr
   const tab = stack.use(await openTab(stack.use(await launchBrowser()), String(line).replace('Open ', '')));
   const { page } = tab;
   await page.getByRole('link', { name: 'View rotation' }).click();
-  await tab.press('Resume');
-  await page.getByText('No process is running this operation').waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Download talosconfig' }).waitFor();
   // The server reads the nodes in the background, so their table can appear last.
   await page.getByRole('rowheader', { name: 'cp1' }).waitFor();

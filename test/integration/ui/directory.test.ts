@@ -34,8 +34,7 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
     await using ui = await startUi(directory);
     await using tab = await openTab(browser, ui.url);
     await tab.page.getByRole('link', { name: 'View rotation' }).click();
-    await tab.see('No process is running this operation');
-    await tab.press('Resume');
+    await tab.see('the rotation continues when you complete the hand-off');
     await tab.press('Pause');
     await tab.press('Resume');
     await finish(tab, lab, { selection: ['--dir', directory], user: 'operator@' });
