@@ -55,9 +55,7 @@ describeReal('default rotations of a single node whose pods hold data in emptyDi
     for (const name of ['traefik-file', 'traefik-empty'] as const)
       await expect.poll(() => call(cluster, name, '/after'), EVENTUALLY).toBe('after\n');
     const log = `/var/lib/kubelet/pods/${kept.uid}/volumes/kubernetes.io~empty-dir/data/access.log`;
-    expect(succeeded('read', await cluster.talosctl(['-n', cluster.machine('cp1').address, 'read', log]))).toContain(
-      '/before',
-    );
+    expect(succeeded('read', await cluster.talosctl(['read', log]))).toContain('/before');
   });
 
   it('asks once before its reboots erase Prometheus, and changes nothing until then', ROTATION, async () => {

@@ -13,7 +13,9 @@ import {
   type StalePods,
   SYSTEM_ROLES,
 } from '../../../pkg/kube/index.ts';
+import { traitsOf } from '../../../pkg/kube/workloads/pod-traits.ts';
 import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { isMarkFor, stopMarkOf } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import { type OperationMoment, wallTime } from '../../rotation/wall-time.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
@@ -219,18 +221,34 @@ async function readRollout(
       ? progress
       : withChecks(progress, await coveringBudgets(client, name.namespace, object), subject, asked);
   // A restart that has begun ends in the same way, even if the policy has changed.
-  const isInPlace = isRestarting ? request?.inPlaceFor : await beginsInPlace(query, entry);
+  const isInPlace = isRestarting ? request?.inPlaceFor : await keepsPods(subject, query, entry);
   if (!isInPlace) return checked(await progressOf(subject, query, request), request);
   const inPlace = await checked(await inPlaceStep(subject, inPlaceOf(query, entry), request), request);
   if (inPlace === 'replaced' || !mayErase(inPlace, entry.workload, isGivenUp)) return inPlace;
   return checked(await progressOf(subject, query, undefined));
 }
 
-/** A volume that was empty when the stage began may hold data by the workload's turn, so it is listed again. */
-async function beginsInPlace({ operation, files }: RolloutQuery, entry: Entry): Promise<boolean> {
+/**
+ * Whether a workload's restart must keep its pods. A rollout replaces every pod, so this goes by all of them and not
+ * only the stale ones. Their volumes are listed again, because one that was empty may hold data by now.
+ */
+async function keepsPods(subject: Subject, { files, change = 'ca' }: RolloutQuery, entry: Entry): Promise<boolean> {
+  const { client, name, object, operation, changedAt } = subject;
   if (operation === undefined || !keepsData(operation.spec)) return false;
-  if (files && entry.group?.traits.some(({ emptyDirs }) => emptyDirs))
-    entry.workload = { ...entry.workload, ...(await files.listAgain(entry.group)) };
+  const { group } = entry;
+  const mayHoldData =
+    object.spec.template.spec?.volumes?.some(({ emptyDir }) => emptyDir) ||
+    group?.traits.some(({ emptyDirs }) => emptyDirs);
+  if (files && group && mayHoldData) {
+    const pods = await podsOfWorkload(client, name, object, (pod) => ({
+      traits: pod.metadata.deletionTimestamp === undefined ? [traitsOf(pod)] : [],
+      isMarked: isMarkFor(stopMarkOf(pod), change, changedAt),
+    }));
+    const all = { ...group, traits: pods.flatMap(({ traits }) => traits) };
+    entry.workload = { ...entry.workload, ...(await files.listAgain(all)) };
+    // An earlier process has begun to restart it in place.
+    if (pods.some(({ isMarked }) => isMarked)) return true;
+  }
   return restartsInPlace(operation.spec, entry.workload);
 }
 

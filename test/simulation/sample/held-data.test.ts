@@ -66,6 +66,26 @@ describe('a restart', () => {
     expect(pod.stops[0].at - publishedAt).toBeLessThan(75_000);
   });
 
+  it('keeps a pod that needs no restart, although its stale replica holds nothing', async () => {
+    const desk = await aDesk('1+0', [holding('file', { kind: 'StatefulSet', replicas: 2 })]);
+    const { world } = desk.site;
+    const [first, second] = desk.apps[0].pods;
+    const pods = POD_CONTAINERS.get(world);
+    const volumes = (machine) => (uid) => ({
+      ...pods.volumes(machine)(uid),
+      ...(uid === second.uid && { emptyDir: (name) => ({ name, holds: 'nothing' }) }),
+    });
+    POD_CONTAINERS.set(world, { ...pods, volumes });
+    desk.terminal.plan({ call: 'Restart container cp1', nth: 1, outcome: 'crash-after' });
+    await desk.rotate(DEFAULT_CA);
+    await desk.pass(60);
+    expect([first.stops.length, second.stops.length]).toEqual([1, 0]);
+
+    const { code, text } = await desk.rotate(DEFAULT_CA);
+
+    expect([code, desk.fates(), desk.cutOff()], text).toEqual([0, [[1], [1]], []]);
+  });
+
   it('waits for minReadySeconds between two pods', async () => {
     const desk = await aDesk('1+0', [{ ...PROMETHEUS, replicas: 2, minReadySeconds: 200 }]);
 

@@ -8,7 +8,6 @@ import { podsToGiveUp } from '../applications/printed.ts';
 import { SAFE_TO_EVICT } from '../applications/world/model.ts';
 import { cutPower, restorePower } from '../applications/world/nodes.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { aCluster } from './cli-cluster.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
 const ETCD = '--only etcd';
@@ -117,19 +116,4 @@ describe('a policy whose rotation would erase data', () => {
       rotated: expect.arrayContaining(['certificateAuthorities']),
     });
   });
-});
-
-it('lists at most three pods of each workload for a plan, however many it has', async () => {
-  const { world, ichor } = await aCluster(3, { workers: 20 });
-  const emptyDirs = [{ name: 'data', holds: 'file' }] as const;
-  for (const replicas of [1, 200])
-    world.kubernetes.workloads.add(world, { name: `app-${replicas}`, replicas, emptyDirs });
-  const desk = await aDesk('1+2', [withVolume('file', { kind: 'StatefulSet', replicas: 30, hasRole: true })]);
-
-  await ichor('cluster rotate --all --dry-run --restart-policy rolling');
-  const { text } = await desk.ichor('cluster rotate --all --dry-run');
-
-  expect([world.listings.length, desk.site.world.listings.length], text).toEqual([1, 3]);
-  const onPlane = desk.apps[0].pods.filter(({ node }) => node === 'cp1');
-  expect(new Set(podsToGiveUp(desk.site, text))).toEqual(new Set(onPlane));
 });
