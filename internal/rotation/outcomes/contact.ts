@@ -40,12 +40,8 @@ export function silencesOf(
   const { name, secret } = pod;
   const awaited = known?.filter((each) => (each.pod ?? name) === name) ?? (log && awaitedIn(pod, log));
   if (awaited === undefined) return [{ secret, program: { pod: name } }];
-  const silent = awaited.filter((each) => !(log && hasReturned(each, pod, log)));
-  // A program may have several clients, so a call ends its alarm only once its steady polls are back too.
-  const staysCutOff = ({ isCutOff, agent }: SilentProgram): boolean =>
-    isCutOff === true && silent.some((each) => each.agent === agent && each.resource !== undefined);
   return awaited
-    .filter((each) => silent.includes(each) || staysCutOff(each))
+    .filter((each) => !(log && hasReturned(each, pod, log)))
     .map((each) => ({ secret, ...judged({ ...each, pod: name }, pod, log) }));
 }
 

@@ -254,6 +254,14 @@ describe('a workload with a pod from before the change', () => {
     expect(judge([{ at: 390 }], { pods, record: judge(STEADY, { pods }) }).outcome).toBe('Unknown');
   });
 
+  it.each(['CutOff', 'Down'])('keeps the alarm %s while one of its two polls is silent', (outcome) => {
+    const record = { ...judge([...NODES, ...STEADY]), outcome };
+    const later = (calls) => judge([...NODES, ...STEADY, ...calls], { record });
+
+    expect(later([{ at: 390 }])).toMatchObject({ outcome: 'CutOff', isFailing: true });
+    expect(later([{ at: 390 }, { at: 390, resource: 'nodes' }]).outcome).toBe('Working');
+  });
+
   it('is dismissed by a new skip annotation, which the advice limits to this rotation', () => {
     const record = judge(STEADY);
 

@@ -135,6 +135,9 @@ function byRequests(state: WorkloadState, silences: readonly Silence[], hasHabit
     const habit = worst.program.watches ? 'watched the API' : 'called the API steadily';
     return { outcome: 'CutOff', reason: `it ${habit}, but not ${since}`, isFailing: true };
   }
+  const stopped = stoppedPoll(record, silences);
+  if (stopped !== undefined)
+    return { outcome: 'CutOff', reason: `it polled ${stopped} steadily, but not ${since}`, isFailing: true };
   if (copiesCredentials) return unknown('it may have copied the old credentials for its CNI plugin');
   if (worst === undefined) return { outcome: 'Working', reason: `it has called the API ${since}` };
   const waitMs = record.isFailing && !hasFailed(record) ? 0 : waitFor(silences, hasHabits, moment);
@@ -146,6 +149,16 @@ function byRequests(state: WorkloadState, silences: readonly Silence[], hasHabit
   const silence = resource === undefined ? 'not all of it has called the API' : `it has stopped polling ${resource}`;
   const why = isBlind ? `${gap}, so no alarm is possible` : silence;
   return unknown(`it has not restarted ${since}, and ${why}`);
+}
+
+/**
+ * The resource whose steady poll keeps an alarm up. Its silence alone raises none, but a program may have several
+ * clients, so the calls of another are no evidence that this one has recovered.
+ */
+function stoppedPoll(record: WorkloadRecord, silences: readonly Silence[]): string | undefined {
+  const isOverdue = ({ leftMs }: Silence): boolean => record.outcome === 'CutOff' || leftMs === undefined;
+  const resources = silences.filter(isOverdue).flatMap(({ program }) => program.resource ?? []);
+  return hasFailed(record) ? resources[0] : undefined;
 }
 
 /** How long until the logs can give a verdict. 0 if they never will, or have had their time. */

@@ -1,4 +1,4 @@
-import { restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
+import { type Remedies, restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
 import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { unreadable } from '../../hold.ts';
@@ -30,7 +30,6 @@ export function workloadsRestarted(context: Context): Decision | undefined {
     return (
       workloadsListed(context) ??
       awaitOwners(
-        context,
         reading.value.filter((each) => !each.isSkipped && mayBeAwaited(context.observation.operation.spec, each)),
       )
     );
@@ -59,11 +58,11 @@ export function workloadsRestarted(context: Context): Decision | undefined {
 /** The owner gets the list at the hand-off, so the wait comes after it. */
 function switchHeld(context: Context, stale: readonly StaleWorkload[]): Decision | undefined {
   const awaited = context.stage === 'AwaitingCredentials' ? holdingSwitch(context.observation.operation, stale) : [];
-  return awaitOwners(context, awaited);
+  return awaited.length === 0 ? undefined : awaitOwners(awaited, forAwaitedWorkloads(context, awaited));
 }
 
-function awaitOwners(context: Context, stale: readonly StaleWorkload[]): Decision | undefined {
+function awaitOwners(stale: readonly StaleWorkload[], remedies?: Remedies): Decision | undefined {
   if (stale.length === 0) return undefined;
   const message = `waiting for their owners to restart ${someNames(stale.map(({ owner }) => shownName(owner)))}`;
-  return blockedBy({ reason: 'AwaitingWorkloadRestarts', message, remedies: forAwaitedWorkloads(context, stale) });
+  return blockedBy({ reason: 'AwaitingWorkloadRestarts', message, ...(remedies && { remedies }) });
 }
