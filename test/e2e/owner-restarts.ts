@@ -38,7 +38,7 @@ export async function runAsPrinted(directory: string, command: string): Promise<
 
 /** Lets a rotation continue without the restart of `namespace/Kind/name`, with the annotation that it printed. */
 export async function annotateAsPrinted(directory: string, printed: string, owner: string): Promise<void> {
-  const [, annotation] = /^\s*kubectl -n \S+ annotate \S+ (\S+=for-.*)$/m.exec(printed) ?? [];
+  const [, annotation] = / {2}kubectl -n \S+ annotate \S+ (\S+=for-.*)$/m.exec(printed) ?? [];
   expect(annotation, printed.slice(-2_000)).toBeDefined();
   const [namespace, kind, name] = owner.split('/');
   await runAsPrinted(directory, `kubectl -n ${namespace} annotate ${kind.toLowerCase()}/${name} ${annotation}`);

@@ -1,5 +1,6 @@
 import { countDown, type Decision } from '../decision.ts';
 import { heldText } from '../workloads/restart.ts';
+import { lossRemark } from '../workloads/steps.ts';
 import type { TokenHolder } from './observation.ts';
 
 /** A wait for tokens, with the time that is left. */
@@ -13,10 +14,14 @@ export function unreadyText({ unready }: TokenHolder): string {
   return `${unready?.pods} of its pods were not ready before the rotation`;
 }
 
-/** Names some workloads, each with the reason why it keeps running. */
+/** Names some workloads, each with the reason why it keeps running, and what a new pod would lose. */
 export function ownersOf(holders: readonly TokenHolder[]): string {
   return heldText(
-    holders.map((holder) => (holder.unready ? { ...holder, heldBy: unreadyText(holder) } : holder)),
+    holders.map((holder) => {
+      const remarks = [holder.unready ? unreadyText(holder) : holder.heldBy, holder.dataPods && lossRemark(holder)];
+      const heldBy = remarks.filter(Boolean).join('; ');
+      return { owner: holder.owner, ...(heldBy && { heldBy }) };
+    }),
     5,
   );
 }

@@ -5,7 +5,7 @@ import { someNames } from '../names.ts';
 import type { Shortage, StaleWorkload } from '../workloads/model.ts';
 import { shownName } from '../workloads/names.ts';
 import { skipAnnotation, skipCommand } from '../workloads/skip.ts';
-import { awaitedStepOf, stepClause, stepOf } from '../workloads/steps.ts';
+import { awaitedStepOf, type Step, stepClause, stepOf } from '../workloads/steps.ts';
 import { fix, resumeWith } from './remedy.ts';
 
 const MAX_STEPS = 5;
@@ -23,10 +23,9 @@ export function forHeldWorkloads(context: Context, held: readonly StaleWorkload[
 /** The ways to release the workloads that hold the switch. The annotation comes first, because drains ignore it. */
 export function forAwaitedWorkloads(context: Context, awaited: readonly StaleWorkload[]): Remedies {
   const annotation = skipAnnotation(context.observation.operation);
-  const shown = awaited.slice(0, MAX_STEPS);
-  const steps = shown.map((each) => `For ${shownName(each.owner)}, ${stepClause(awaitedStepOf(each, annotation))}.`);
+  const steps = ownSteps(awaited, (each) => awaitedStepOf(each, annotation));
   const more = awaited.length > MAX_STEPS ? ['ichor cluster status has the steps for the others.'] : [];
-  const skips = shown.flatMap((each) => skipCommand(each, annotation) ?? []);
+  const skips = awaited.slice(0, MAX_STEPS).flatMap((each) => skipCommand(each, annotation) ?? []);
   return [
     fix([...steps, ...more].join(' ')),
     fix(
@@ -38,6 +37,11 @@ export function forAwaitedWorkloads(context: Context, awaited: readonly StaleWor
       ' A drain may then take it down.',
     ),
   ];
+}
+
+/** The step for each of the first few of these workloads, as a sentence. */
+export function ownSteps(workloads: readonly StaleWorkload[], step: (each: StaleWorkload) => Step = stepOf): string[] {
+  return workloads.slice(0, MAX_STEPS).map((each) => `For ${shownName(each.owner)}, ${stepClause(step(each))}.`);
 }
 
 function withoutWorkloads(context: Context, names: readonly string[], cost: string): Remedy {

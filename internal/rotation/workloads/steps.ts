@@ -83,29 +83,30 @@ export function stepOf(workload: Stepped): Step {
   const { namespace, kind, name, isCustom } = splitOwner(owner);
   const isShellSafe = /^[a-z0-9-]+$/.test(namespace) && /^\w+$/.test(kind) && /^[a-z0-9][a-z0-9.-]*$/.test(name);
   const command = (isShellSafe && row.command?.(namespace, name, isCustom ? '' : kind)) || null;
-  const loss = dataPods && !row.keepsPods && `a new pod starts without the data in ${volumesText(dataPods)}`;
+  const loss = dataPods && !row.keepsPods && lossRemark(workload);
   const note = [row.note ?? (command === null && 'recreate its pods'), loss].filter(Boolean).join('; ');
   return { command, ...(note && { note }) };
 }
 
 /** The step that keeps a workload's pods. An operation of an earlier release has stored no pods. */
-function dataStepOf({ owner, procedure, dataPods = [] }: Stepped): Step {
-  const { namespace } = splitOwner(owner);
-  const command = stopCommand(namespace, dataPods) ?? null;
-  const loss = `a new pod would start without the data in ${dataPods.length > 0 ? volumesText(dataPods) : 'its emptyDir'}`;
+function dataStepOf(workload: Stepped): Step {
+  const { owner, dataPods = [] } = workload;
+  const command = stopCommand(splitOwner(owner).namespace, dataPods) ?? null;
   const way = command
     ? 'this restarts only its containers'
     : 'stop each of its containers by its ID, as talosctl containers -k lists it, with talosctl restart -k';
-  const names = dataPods.map(({ name }) => name);
-  const offer =
-    procedure === 'not-stopped' &&
-    names.length > 0 &&
-    `to let Ichor erase that data instead, run ${giveUpCommand(namespace, names)}`;
-  const cannot = dataPods.some(({ containers }) => containers === undefined);
-  const keeping = cannot
-    ? `${loss}, so save it before you replace the pod`
-    : `${loss}, so ${way}; do that at least four minutes after the CA or key has changed`;
-  return { command, note: [keeping, offer].filter(Boolean).join('; ') };
+  const cure = dataPods.some(({ containers }) => containers === undefined)
+    ? 'save it before you replace the pod'
+    : `${way}; do that at least four minutes after the CA or key has changed`;
+  return { command, note: lossRemark(workload, `, so ${cure}`) };
+}
+
+/** Says what a new pod would lose, and how to accept that if Ichor would then replace the pod. */
+export function lossRemark({ owner, procedure, dataPods = [] }: Stepped, cure: string = ''): string {
+  const loss = `a new pod would start without the data in ${dataPods.length > 0 ? volumesText(dataPods) : 'its emptyDir'}${cure}`;
+  const names = procedure === 'not-stopped' ? dataPods.map(({ name }) => name) : [];
+  const offer = `to let Ichor erase that data instead, run ${giveUpCommand(splitOwner(owner).namespace, names)}`;
+  return names.length > 0 ? `${loss}; ${offer}` : loss;
 }
 
 /** The step for a workload that holds the switch. One that leaves its pods running ends with the skip annotation. */

@@ -144,7 +144,7 @@ async function abort(session: Session): Promise<void> {
 /** Takes a remedy, if there is one that the owner can take. */
 async function unblock(session: Session, { reason, message = '', remedies = [] }: Block): Promise<boolean> {
   const { scenario, site } = session;
-  if (reason === 'OldTokensInUse' && remedies[0]?.action !== 'run') return renewTokens(session, remedies[0]);
+  if (reason === 'OldTokensInUse' && remedies[0]?.action !== 'run') return renewTokens(session, message, remedies[0]);
   if (await repairNode(session, message)) return true;
   if (reason === 'AwaitingWorkloadRestarts' && scenario.onBlock !== 'skip') return takeSteps(session, remedies[0]);
   const named = site.apps.filter((app) => names(message, app));

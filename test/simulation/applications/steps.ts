@@ -5,15 +5,25 @@ import { protectedDataOf } from './checks/data.ts';
 import { annotate, awaitStart, heal, pass, reload, replacePods, restartContainers } from './hands.ts';
 import type { Session } from './owner.ts';
 import { skipValueIn, stopsIn } from './printed.ts';
-import { type App, isSick, usesStaleToken } from './world/model.ts';
+import { stopContainer } from './world/containers.ts';
+import { type App, isSick, livePods, usesStaleToken } from './world/model.ts';
 
 /** Restarts each application that still uses an old token, in the printed way if there is one. */
-export async function renewTokens(session: Session, { description = '' }: Partial<Remedy> = {}): Promise<true> {
+export async function renewTokens(
+  session: Session,
+  message: string,
+  { description = '' }: Partial<Remedy> = {},
+): Promise<true> {
   const { site } = session;
   for (const app of site.apps.filter(usesStaleToken)) {
     const step = stepIn(description, app);
     if (stopsIn(step).length > 0 && !app.pods.some(isSick)) await restartContainers(site, app, step);
-    else {
+    else if (!names(message, app) && app.pods.some((pod) => protectedDataOf(session.scene, pod).length > 0)) {
+      // Ichor has not asked for this restart, as for a cached token of the new key, so the owner chooses the way.
+      for (const pod of livePods(app))
+        for (const container of app.spec.containers.keys()) stopContainer(site, pod, container, 'owner');
+      await awaitStart(site, app);
+    } else {
       expectWarning(session, app, step);
       heal(site, app);
       await replacePods(site, app);

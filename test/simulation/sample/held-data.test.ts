@@ -109,6 +109,19 @@ describe('a restart', () => {
     expect([code, desk.fates(), desk.cutOff()], text).toEqual([0, ['replaced'], []]);
   });
 
+  it('offers that command in the wait for old tokens too', async () => {
+    const desk = await aDesk('1+0', [holding('file')]);
+    refuseStops(desk);
+    desk.hooks.onStage = () => {
+      const pods = podsToGiveUp(desk.site, desk.story.at(-1));
+      if (pods.length > 0) giveUp(desk.site, pods);
+    };
+
+    const { code, text } = await desk.rotate(KEY);
+
+    expect([code, desk.fates(), desk.cutOff()], text).toEqual([0, ['replaced'], []]);
+  });
+
   it("gives the owner a command that stops each running container, even one's second run", async () => {
     const desk = await aDesk('1+0', [{ ...PROMETHEUS, replicas: 2, strategy: 'OnDelete' }]);
     const [{ site }, cp1] = [desk, desk.site.world.find('cp1')];
