@@ -29,6 +29,7 @@ import type {
 import { powerOnFor } from '../operations/recovery/down-nodes.ts';
 import { operationStanding, type Standing, type Stop } from '../operations/status/progress.ts';
 import { stageProgressOf } from '../operations/status/progress-table.ts';
+import { reportsNoWayBack } from '../rotation/ca/way-back.ts';
 import { replacementsOf } from '../rotation/history/changes.ts';
 import { abortWarning } from '../rotation/owner-steps/aborted-hand-off.ts';
 import { downAtHandOff, isHandOffComplete, stepsBeforeSwitch } from '../rotation/owner-steps/before-switch.ts';
@@ -146,6 +147,7 @@ export function operationMessage(
       (standing.state === 'ActionRequired' && stop === undefined && downAtHandOff(status) !== undefined),
     handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
     handoffComplete: isHandOffComplete(operation),
+    credentialsUnsaved: reportsNoWayBack(status),
     abortWarning: pageText(abortWarning(operation, store?.directory) ?? '', page),
     stage: status.stage,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',

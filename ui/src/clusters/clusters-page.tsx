@@ -150,7 +150,14 @@ function ClusterCard({
         )}
         {cluster.policyProblems.map((problem) => (
           <p key={problem.name}>
-            <Breakable text={`The policy ${problem.name} ${policyLook(problem).predicate}: ${problem.message}`} />
+            <Breakable text={`The policy ${problem.name} ${policyLook(problem).predicate}: `} />
+            {problem.reason === 'RebootErasesData' ? (
+              <>
+                a reboot would erase pods or their data. <Link href={clusterPath(target)}>See what to do</Link>
+              </>
+            ) : (
+              <Breakable text={problem.message} />
+            )}
           </p>
         ))}
         {activeOperation !== undefined && (

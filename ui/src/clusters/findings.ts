@@ -20,6 +20,8 @@ export function expiryTone({ expiresAt }: Material, now: number): Finding['tone'
 export function policyLook({ reason }: PolicyProblem): Finding & { readonly predicate: string } {
   if (reason === 'InvalidPolicy') return { tone: 'danger', label: 'Invalid policy', predicate: 'is invalid' };
   if (reason === 'PolicyConflict') return { tone: 'warning', label: 'Policy conflict', predicate: 'skips a secret' };
+  if (reason === 'RebootErasesData')
+    return { tone: 'danger', label: 'Rotation skipped', predicate: 'skips a rotation' };
   if (reason === 'RotationOverdue') return { tone: 'warning', label: 'Rotation overdue', predicate: 'is overdue' };
   return { tone: 'danger', label: 'Policy blocked', predicate: 'is blocked' };
 }

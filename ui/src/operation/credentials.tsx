@@ -94,6 +94,11 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
             `${isLeftToAdmin ? 'Ask an administrator to download both files first' : 'Download both files first'}. The old ones will stop working. `}
           These files grant admin access, and the download is audited.
         </p>
+        {handoff === 'current' && isLeftToAdmin && operation.credentialsUnsaved && (
+          <Notice tone="warning" title="An administrator must act first">
+            <p>You can complete the hand-off once an administrator has downloaded the files or exported the bundle.</p>
+          </Notice>
+        )}
         <div className={handoff === 'current' ? 'stack pinned' : 'stack'}>
           <Failure error={action.error} onDismiss={action.clear} />
           {action.error?.code === Code.Unavailable && (
@@ -116,7 +121,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
               <ConfirmButton
                 label="Complete hand-off"
                 variant="primary"
-                isDisabled={!isLeftToAdmin && !FILES.every((file) => saved.includes(file))}
+                isDisabled={isLeftToAdmin ? operation.credentialsUnsaved : !FILES.every((file) => saved.includes(file))}
                 question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
                 details={<Steps steps={steps} />}
                 work={() =>

@@ -5,6 +5,7 @@ import { Badge, type Tone } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
 import { count, localized, words } from '../format.ts';
+import { passagesOf } from '../mentioned-commands.ts';
 
 const ACTIONS: Readonly<Record<string, string>> = { Drained: 'Drained its node', Left: 'Not restarted' };
 
@@ -113,6 +114,7 @@ export function WorkloadStep({ workload: { command, note } }: { workload: Worklo
     <div>
       {command !== '' && <Command line={command} />}
       {note !== '' && <p className="sentence">{localized(note)}</p>}
+      {passagesOf(note).flatMap(({ commands }) => commands.map((line) => <Command key={line} line={line} />))}
     </div>
   );
 }

@@ -1,6 +1,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import type { PairSide, Policy, PolicyCluster } from '../../../proto/generated/ichor/v1/policy_pb.ts';
+import { Instructions } from '../components/command.tsx';
 import { Badge, type Look, Notice, Prose } from '../components/feedback.tsx';
 import { Paged } from '../components/paged.tsx';
 import { dateTime, words } from '../format.ts';
@@ -40,7 +41,7 @@ export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
       <div className="padded stack">
         {problem !== '' && (
           <Notice tone="danger" title={words(policy.problemReason)}>
-            <p>{problem}</p>
+            <Instructions text={problem} />
             <p className="muted">
               <Prose text={policy.advice} />
             </p>
@@ -78,7 +79,7 @@ export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
               </thead>
               <tbody>
                 {page.map((cluster) => (
-                  <ClusterRow key={cluster.name} namespace={namespace} cluster={cluster} />
+                  <ClusterRow key={cluster.name} namespace={namespace} cluster={cluster} problem={problem} />
                 ))}
               </tbody>
             </table>
@@ -130,12 +131,21 @@ function Fact({ name, value }: { name: string; value: string }): ReactNode {
   );
 }
 
-function ClusterRow({ namespace, cluster }: { namespace: string; cluster: PolicyCluster }): ReactNode {
+function ClusterRow({
+  namespace,
+  cluster,
+  problem,
+}: {
+  namespace: string;
+  cluster: PolicyCluster;
+  problem: string;
+}): ReactNode {
   const { name, state, reason, message, operation, pair, pendingApproval } = cluster;
   const target = { namespace, cluster: name };
   const [last, next] = [dateTime(cluster.lastRunAt) || '–', nextRunText(cluster.nextRunAt) || '–'];
   // The notices above already explain an invalid policy and a pending approval.
   const isExplained = state === 'UpToDate' || reason === 'InvalidPolicy' || pendingApproval !== undefined;
+  const repeatsNotice = reason === 'RebootErasesData' && problem.includes(message);
   return (
     <tr>
       <th scope="row">
@@ -147,7 +157,11 @@ function ClusterRow({ namespace, cluster }: { namespace: string; cluster: Policy
           <Badge {...(STATES[stateOf(cluster)] ?? { tone: 'neutral' })}>{words(stateOf(cluster))}</Badge>
           {operation !== '' && <Link href={operationPath({ ...target, name: operation })}>View rotation</Link>}
         </div>
-        {!isExplained && <p className="muted">{message}</p>}
+        {!isExplained && !repeatsNotice && (
+          <div className="muted">
+            <Instructions text={message} />
+          </div>
+        )}
         {pair && <Revision pair={pair} />}
         <p className="muted instead-of-wide">Last rotation: {last}</p>
         <p className="muted instead-of-wide">Next rotation: {next}</p>
