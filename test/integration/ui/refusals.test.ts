@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { HANDOFF_ANNOTATION, handoffToken } from '../../../api/v1alpha1/index.ts';
 import { ROTATION_POLICY, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
 import { openLab } from '../../../internal/lab/run-lab.ts';
 import { UNSAVED_CONDITION } from '../../../internal/rotation/ca/way-back.ts';
@@ -87,7 +88,11 @@ describeReal(
           ...created.status,
           ...{ phase: 'InProgress', stage: 'AwaitingCredentials', reason: 'AwaitingCredentials' },
           message: UNSAVED_CONDITION.message,
-          caRotation: { ...created.status.caRotation, targets: ['talos', 'kubernetes'] },
+          caRotation: {
+            ...created.status.caRotation,
+            targets: ['kubernetes'],
+            certificates: [{ name: 'kubernetes', old: 'a'.repeat(64), new: 'b'.repeat(64) }],
+          },
           conditions: [{ ...UNSAVED_CONDITION, lastTransitionTime: inDays(0) }],
         },
       });
@@ -114,6 +119,10 @@ describeReal(
         ],
       }));
       const owners = details.map(({ owner }) => owner);
+      // A rotation waits for restarts only after its hand-off.
+      await objectsOf(server.client, TALOS_OPERATION, at.namespace).patch('ca', {
+        metadata: { annotations: { [HANDOFF_ANNOTATION]: handoffToken(waiting.status.caRotation) } },
+      });
       const held = await store.readOperation('ca');
       await store.updateOperation(held, {
         status: {
