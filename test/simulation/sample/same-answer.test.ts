@@ -65,6 +65,12 @@ const onPage = (text: string) =>
 function expectSameSteps(steps, printed: string, advice: string): string {
   expect(advice.match(/^- /gm)).toHaveLength(steps.length);
   for (const { text, command = '', topic } of steps) {
+    // The page has buttons for the download, so its step is only the merge that the others mention beside it.
+    if (command.includes(' --merge')) {
+      expect(advice).toContain(command.replace(' --merge', ''));
+      for (const each of [advice, printed]) expect(each).toContain('--merge');
+      continue;
+    }
     expect(onPage(advice)).toContain(text);
     expect(advice).toContain(command);
     expect(onPage(printed)).toContain(text);
