@@ -47,7 +47,9 @@ describeReal('the copy of a new talosconfig', { programs: ['git', 'sops'] }, () 
   });
 
   it('is offered by each command that refuses an outdated bundle', async () => {
-    const { run, sh, rotate, kept } = await anOwner(`git init -q; ${SEALED}; ${COMMIT}`);
+    const { run, sh, rotate, kept } = await anOwner(
+      `git init -q; ${SEALED}; ${COMMIT}; git rm -q --cached talosconfig`,
+    );
     await rotate('talos');
     await sh('git clean -qffdx; git reset -q --hard');
 
