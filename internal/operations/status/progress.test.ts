@@ -99,8 +99,8 @@ describe('a pause that the status does not show', () => {
     expect(operationStanding(operation)).toEqual({
       ...paused,
       message: 'paused; nothing more changes until you resume',
-      advice: '',
-      remedies: [],
+      advice: expect.stringContaining('ichor operation resume'),
+      remedies: [expect.objectContaining({ args: ['operation', 'resume'] })],
     });
   });
 

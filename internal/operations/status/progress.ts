@@ -1,6 +1,7 @@
 import { adviceFor, isBeingAborted, type Remedy, subjectOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isHandOffComplete, pausedText } from '../../rotation/owner-steps/before-switch.ts';
 import { isBlocked, isRefused } from '../../rotation/queue.ts';
+import { RESUME } from '../../rotation/remedies/remedy.ts';
 import { needsAdvice } from '../../rotation/report-text.ts';
 import { isUnderWay } from '../operations.ts';
 
@@ -60,7 +61,12 @@ type Words = Omit<Standing, 'state'>;
  */
 function whilePaused(operation: TalosOperation, stored: Words): Words {
   const { reason, message, caRotation } = operation.status;
-  const paused = { reason: 'PausedByUser', message: pausedText(operation), advice: '', remedies: [] };
+  const paused = {
+    reason: 'PausedByUser',
+    message: pausedText(operation),
+    advice: adviceFor('PausedByUser'),
+    remedies: [RESUME],
+  };
   if (reason === 'PausedByUser') return isHandOffComplete(operation) ? { ...stored, message: paused.message } : stored;
   if (isBlocked(operation)) return { ...stored, reason: paused.reason, message: `paused; ${message}` };
   const { etcdRebooting: node } = caRotation;

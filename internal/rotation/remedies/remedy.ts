@@ -38,6 +38,12 @@ export function run(description: string, args: readonly string[], setting?: Sett
   return { ...remedy, field: setting.field, patch: JSON.stringify(patch) };
 }
 
+/** The way out of a pause. */
+export const RESUME: Remedy = run('Resume the operation.', ['operation', 'resume'], {
+  field: 'spec.paused',
+  value: false,
+});
+
 /** A remedy that aborts an operation. */
 export function runAbort(description: string, operation: string): Remedy {
   return { ...run(description, ['operation', 'abort', operation]), intent: { kind: 'abort', operation } };

@@ -4,7 +4,7 @@ import type { Context } from '../context.ts';
 import { nodeDown } from '../gates/node-down.ts';
 import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
-import { type Adviser, fix, type OptionChange, resumeWith, rotateWith, run } from './remedy.ts';
+import { type Adviser, fix, type OptionChange, RESUME, resumeWith, rotateWith, run } from './remedy.ts';
 import { forOldTokens } from './tokens.ts';
 import { forUnapproved } from './unapproved.ts';
 
@@ -72,7 +72,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
 
   // Waits that the user must end.
   AwaitingCredentials: forHandOff,
-  PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], { field: 'spec.paused', value: false })],
+  PausedByUser: () => [RESUME],
   WaitingApproval: forApproval,
 
   // Reasons for which the user can either fix the cause or set an option to continue anyway.
