@@ -1,7 +1,8 @@
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateHybridIdentity, generateIdentity, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
 import { aNewCa, bundleFixture } from '../../test/builders/bundle.ts';
 import { Secret } from '../pki/index.ts';
+import { ageLabelOf, readAgeHeader } from './age-file.ts';
 import { openBundle } from './document.ts';
 import { createEnvelope, isAgeEncrypted, openEnvelope } from './envelope.ts';
 
@@ -236,5 +237,34 @@ describe('an age envelope', () => {
 
     const opened = await openEnvelope(sealed, { identity: Secret.of('age-identity', other) }, 'old.age');
     expect(Buffer.from(opened.plain).toString()).toBe('old bundle');
+  });
+
+  describe.each([undefined, 'a label'])('with the label %s', (label) => {
+    it.each([
+      ['an X25519 key', [generateX25519Identity]],
+      ['a hybrid key', [generateHybridIdentity]],
+      ['keys of both kinds', [generateX25519Identity, generateHybridIdentity, generateX25519Identity]],
+    ])('encrypts for %s, and again after opening', async (_name, kinds) => {
+      const keys = await Promise.all(kinds.map((generate) => generate()));
+      const recipients = await Promise.all(keys.map((key) => identityToRecipient(key)));
+
+      const sealed = await createEnvelope({ recipients }, { armored: true, label }).seal(bytes('old keys'), path);
+
+      expect(ageLabelOf(sealed, path)).toBe(label);
+      for (const key of keys) {
+        const opened = await openEnvelope(sealed, { identity: Secret.of('age-identity', key), recipients }, path);
+        expect(opened.plain).toEqual(bytes('old keys'));
+        const again = await opened.envelope.seal(bytes('new keys'), path);
+        expect(await opened.envelope.open(again, path)).toEqual(bytes('new keys'));
+      }
+    });
+  });
+
+  it('encrypts for a hardware key with the stanza that existing age plugins read', async () => {
+    const recipients = ['age1tag1qw0y4fl8rqngf0srx6caavpgynup60qksqltmfyy75xv9hl0yzfcj3r8nm4'];
+
+    const sealed = await createEnvelope({ recipients }, { armored: true }).seal(bytes('old keys'), path);
+
+    expect(readAgeHeader(sealed, path).stanzas).toEqual(['p256tag']);
   });
 });
