@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { addAbortSignal } from 'node:stream';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { type ControlReply, type ControlRequest, controlPath } from './control.ts';
 import { crashPath, readLabRecord } from './lab-directory.ts';
@@ -13,6 +14,23 @@ export async function askLab<T>(directory: string, request: Exclude<ControlReque
     if ('value' in reply) return reply.value as T;
   }
   throw new LabError('not-running', `the lab in ${directory} stopped before it responded`);
+}
+
+/**
+ * Stops the lab that runs in a directory, and waits until it has removed its files or died. Returns false if `deadline`
+ * aborts first. Errors: as {@link askLab}.
+ */
+export async function stopLab(directory: string, deadline: AbortSignal): Promise<boolean> {
+  // A lab closes its connections last, so an idle one shows when it has finished.
+  const idle = addAbortSignal(deadline, await open(directory));
+  const closed = new Promise((resolve) => idle.resume().once('close', resolve));
+  try {
+    await askLab(directory, { do: 'down' });
+    await closed;
+    return !deadline.aborted;
+  } finally {
+    idle.destroy();
+  }
 }
 
 /** Yields a lab's log lines. With `follow`, it continues until the lab stops or `signal` aborts. */

@@ -1,9 +1,9 @@
 // The public interface of the lab and its control client.
-export { askLab, readLogs } from './control-client.ts';
+export { askLab, readLogs, stopLab } from './control-client.ts';
 export { currentTalosconfigPath } from './current-talosconfig.ts';
 export { type FaultInForce, LAB_FAULTS, type LabFault } from './faults.ts';
 export { checkLabOptions, type Lab, type LabOptions, startLab } from './lab.ts';
-export { isReleased, readLabRecord, releaseDirectory } from './lab-directory.ts';
+export { readLabRecord, releaseDirectory } from './lab-directory.ts';
 export { LabError, type LabErrorKind } from './lab-error.ts';
 export { type Launched, launchLab } from './launch.ts';
 export type { LogLine } from './logs.ts';

@@ -15,14 +15,7 @@ import { secretFingerprints } from '../../pkg/bundle/index.ts';
 import { aFolder } from '../../test/builders/cli.ts';
 import { writeConfiguration } from '../simulator/index.ts';
 import { newBundle } from './blueprint.ts';
-import {
-  claimDirectory,
-  isReleased,
-  type LabRecord,
-  readLabRecord,
-  releaseDirectory,
-  watchDirectory,
-} from './lab-directory.ts';
+import { claimDirectory, readLabRecord, releaseDirectory, watchDirectory } from './lab-directory.ts';
 
 const NOW = Date.UTC(2026, 10, 5, 12);
 
@@ -168,13 +161,10 @@ describe('cleaning up the directory of a lab', () => {
       'lab/talosconfig': 'precious',
     };
     await aDeadLab(folder.path, { ...kept, 'lab/join.yaml': LAB_FILES['lab/cp1.yaml'], 'lab/crash.txt': '' });
-    const { record } = await readLabRecord(folder.path);
-    assert.equal(await isReleased(folder.path, record), false);
 
     await releaseDirectory(folder.path);
 
     assert.deepEqual(listed(folder.path), ['lab', 'lab/documents', ...Object.keys(kept)].sort());
-    assert.equal(await isReleased(folder.path, record), true);
   });
 
   it.each([
@@ -232,35 +222,6 @@ describe('cleaning up the directory of a lab', () => {
     await releaseDirectory(folder.path);
 
     assert.deepEqual(readdirSync(folder.path), ['secrets.yaml']);
-  });
-});
-
-describe('isReleased, which tells whether all files of a lab are gone from its directory', () => {
-  const made = (madeDirectory: boolean): LabRecord => ({
-    process: { pid: 1, host: 'here', startedAt: '', bootId: '', pidNamespace: '' },
-    ...{ startedAt: '', madeDirectory },
-  });
-
-  it.each([
-    ['is false while the lab record exists', ['lab/lab.json'], true, false],
-    ['is false while the empty lab folder exists', ['lab/'], true, false],
-    ['is false for an empty directory that the lab created', [], true, false],
-    ['is true for an empty directory that existed before the lab', [], false, true],
-    ['is true if a directory that the lab created has only an unrelated file', ['notes.txt'], true, true],
-  ] as const)('%s', async (_what, files, madeDirectory, expected) => {
-    using folder = aFolder();
-    for (const file of files) {
-      mkdirSync(join(folder.path, dirname(file.replace(/\/$/, '/x'))), { recursive: true });
-      if (!file.endsWith('/')) writeFileSync(join(folder.path, file), '');
-    }
-
-    assert.equal(await isReleased(folder.path, made(madeDirectory)), expected);
-  });
-
-  it('is true if the directory no longer exists', async () => {
-    using folder = aFolder();
-
-    assert.equal(await isReleased(join(folder.path, 'gone'), made(true)), true);
   });
 });
 

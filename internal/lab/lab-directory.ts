@@ -110,21 +110,6 @@ export async function releaseDirectory(directory: string): Promise<void> {
   if (found.record.madeDirectory) await rmdir(directory).catch(() => undefined);
 }
 
-/**
- * Whether a stopping lab has finished cleaning up its directory. A missing `lab.json` does not show that, because the
- * `lab` folder and the directory itself are removed after that file.
- */
-export async function isReleased(directory: string, { madeDirectory }: LabRecord): Promise<boolean> {
-  const names = await readdir(directory).catch(() => undefined);
-  if (names === undefined) return true;
-  const folder = labFolder(directory);
-  const left = await readdir(folder).catch(() => undefined);
-  // The folder stays if it has files of the user.
-  if (left !== undefined) return left.length > 0 && (await madeInFolder(folder)).length === 0;
-  // An empty directory that the lab created has yet to be removed. One with unrelated files stays.
-  return !madeDirectory || names.some((name) => name !== '.gitignore');
-}
-
 function isOurs({ process: other }: LabRecord): boolean {
   const self = createProcesses().self();
   return other.host === self.host && other.pid === self.pid && other.startedAt === self.startedAt;

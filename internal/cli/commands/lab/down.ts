@@ -1,14 +1,11 @@
 import { readdir } from 'node:fs/promises';
-import { createSystemClock } from '../../../../pkg/clock/index.ts';
-import { askLab, isReleased, LabError, type LabStatus, readLabRecord, releaseDirectory } from '../../../lab/index.ts';
+import { LabError, readLabRecord, releaseDirectory, stopLab } from '../../../lab/index.ts';
 import type { Invocation } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
 import { labDirectory } from './lab-of.ts';
 
 /** How long to wait for the lab process to stop. */
 const END_MS = 15_000;
-
-const LOOK_MS = 50;
 
 /** `ichor lab down`: also tidies up after a lab whose process was killed. */
 export async function down(invocation: Invocation): Promise<ExitName> {
@@ -22,20 +19,16 @@ export async function down(invocation: Invocation): Promise<ExitName> {
     return 'ok';
   }
   using _wait = invocation.environment.notices?.call('the lab to stop');
-  await askLab<LabStatus>(directory, { do: 'down' });
   // The lab process runs in real time, even if this command was given a fake clock.
-  const clock = createSystemClock();
-  const until = clock.monotonic() + END_MS;
-  while (found !== undefined && !(await isReleased(directory, found.record))) {
-    if (clock.monotonic() > until) {
-      throw new LabError(
-        'refused',
-        `the lab in ${directory} did not stop within ${END_MS / 1000} s`,
-        `If its process is still running, stop it: kill ${found.record.process.pid}`,
-      );
-    }
-    await clock.sleep(LOOK_MS);
+  if (!(await stopLab(directory, AbortSignal.timeout(END_MS)))) {
+    throw new LabError(
+      'refused',
+      `the lab in ${directory} did not stop within ${END_MS / 1000} s`,
+      `If its process is still running, stop it: kill ${found?.record.process.pid}`,
+    );
   }
+  // A lab that died while it stopped has left files.
+  await releaseDirectory(directory);
   await output.result(
     { directory, wasRunning: true },
     `the lab in ${directory} was stopped and its files were deleted${await keptNote(directory)}`,
