@@ -18,7 +18,7 @@ export const LONG_FILES: readonly string[] = [
   'test/integration/talos-client-limits.test.ts',
   // The two longest files of `npm run test:real`.
   'test/real/compatibility/compatibility.test.ts',
-  'test/real/controller/cli.test.ts',
+  'test/real/files/git-sequences/single.test.ts',
   // These wait for minutes while other tests use the processors.
   'test/lab/whole-rotation.test.ts',
   'test/lab/rotate.test.ts',

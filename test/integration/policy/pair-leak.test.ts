@@ -4,8 +4,8 @@ import { powerOff, powerOn } from '../../../internal/simulator/index.ts';
 import { CONFIG_MAP, objectsOf } from '../../../internal/store/kubernetes/objects.ts';
 import { eventually } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS } from '../../real/controller/management.ts';
-import { applyPolicy, exampleSpec } from '../../real/policy/applied-policy.ts';
 import { describeReal } from '../../support/real.ts';
+import { applyPolicy, exampleSpec } from './applied-policy.ts';
 import { approve, keysOn, replicate, setRole, startSyncedPair } from './synced-pair.ts';
 
 const LIMIT_MS = 1_200_000;

@@ -7,8 +7,8 @@ import { type KubernetesStore, objectsOf, SECRET } from '../../../internal/store
 import { eventually } from '../../real/controller/managed-lab.ts';
 import type { ManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
-import { type AppliedPolicy, applyPolicy, exampleSpec } from '../../real/policy/applied-policy.ts';
 import { sayOnStderr } from '../../support/clock-lines.ts';
+import { type AppliedPolicy, applyPolicy, exampleSpec } from './applied-policy.ts';
 
 /** Two registered clusters in different namespaces. The second has the ConfigMap that marks it as the Standby. */
 export interface Pair {

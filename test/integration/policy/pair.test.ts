@@ -8,8 +8,8 @@ import { readLayout } from '../../../pkg/machineconfig/index.ts';
 import { startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
-import { applyPolicy, exampleSpec } from '../../real/policy/applied-policy.ts';
 import { describeReal } from '../../support/real.ts';
+import { applyPolicy, exampleSpec } from './applied-policy.ts';
 import { runPair } from './pair-scenario.ts';
 
 function markStandby(world): SimMachine {

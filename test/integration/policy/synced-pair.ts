@@ -8,9 +8,9 @@ import { startIchor } from '../../e2e/ichor-process.ts';
 import { conditionOf, eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
-import { applyPolicy, exampleSpec } from '../../real/policy/applied-policy.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { sayOnStderr } from '../../support/clock-lines.ts';
+import { applyPolicy, exampleSpec } from './applied-policy.ts';
 
 const MARKERS = '/api/v1/namespaces/kube-system/configmaps';
 

@@ -4,8 +4,8 @@ import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
 import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
 import { type Replica, startReplica } from '../../real/controller/replica.ts';
-import { applyPolicy } from '../../real/policy/applied-policy.ts';
 import { describeReal } from '../../support/real.ts';
+import { applyPolicy } from './applied-policy.ts';
 
 describeReal('a policy under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
   it("rotates a lab's key ten times despite killed replicas, and keeps every unexported retired key", async () => {

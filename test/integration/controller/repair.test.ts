@@ -5,10 +5,10 @@ import { type SimMachine, storeConfiguration } from '../../../internal/simulator
 import { readEvidence } from '../../../internal/store/evidence.ts';
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { newJoinSecrets } from '../../../pkg/pki/index.ts';
+import { startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
-import { startManagedLab } from './managed-lab.ts';
-import { MANAGEMENT_TOOLS, startManagementCluster } from './management.ts';
-import { startReplica } from './replica.ts';
 
 const documentsOf = (config) => parseAllDocuments(config).map((document) => document.toJS());
 

@@ -2,9 +2,9 @@ import { existsSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSyn
 import { dirname, join, matchesGlob } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { COMMANDS } from '../../../internal/cli/commands/index.ts';
+import { aLab, CURRENT } from '../../real/compatibility/released-lab.ts';
 import { describeReal } from '../../support/real.ts';
 import { output, run } from '../../support/run.ts';
-import { aLab, CURRENT } from '../compatibility/released-lab.ts';
 
 const MANUAL = readFileSync(new URL('../../../docs/reference/cluster-folder.md', import.meta.url), 'utf8');
 

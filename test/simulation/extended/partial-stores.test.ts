@@ -9,8 +9,8 @@ import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
 import { createEnvelope, secretFingerprints } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { bundleFixture } from '../../builders/bundle.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { CHECK, exited, failedChecksOf } from '../sample/cli-cluster.ts';
 
 // This builder loads the engine, so it comes after the mocks of ca-cluster.ts.
 const { pull } = await import('../../builders/store-copies.ts');

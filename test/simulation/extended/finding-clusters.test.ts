@@ -11,9 +11,9 @@ import { aCliEnvironment } from '../../builders/cli.ts';
 import { createManualClock } from '../../builders/manual-clock.ts';
 import { aTalosconfig } from '../../builders/talosconfig.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { aCaCluster, anEmptyFolder } from './ca-cluster.ts';
-import { exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { aCaCluster, anEmptyFolder } from '../sample/ca-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 const { name, namespace } = CLUSTER;
 const WAITING = {

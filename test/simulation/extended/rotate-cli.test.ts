@@ -6,8 +6,8 @@ import { hasBootstrapSecret } from '../../../internal/simulator/bootstrap-tokens
 import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
-import { aCluster, CHECK, exited, failedChecksOf, mint } from './cli-cluster.ts';
-import { giveWebARole } from './web-role.ts';
+import { aCluster, CHECK, exited, failedChecksOf, mint } from '../sample/cli-cluster.ts';
+import { giveWebARole } from '../sample/web-role.ts';
 
 const OLD = joinSecretsOf(mint.bundle().bundle);
 

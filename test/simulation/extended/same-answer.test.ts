@@ -3,9 +3,9 @@ import { operationResponse } from '../../../internal/server/messages.ts';
 import { pageText } from '../../../internal/server/steps.ts';
 import { answer } from '../../../internal/simulator/index.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { CHECK, exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
-import { giveWebARole } from './web-role.ts';
+import { CHECK, exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
+import { giveWebARole } from '../sample/web-role.ts';
 
 const WEB = 'default/Deployment/web';
 

@@ -6,10 +6,10 @@ import type { Lab } from '../../../internal/lab/index.ts';
 import { storedObjects } from '../../../internal/simulator/index.ts';
 import { restartStaticPods } from '../../../internal/simulator/transitions.ts';
 import { objectsOf } from '../../../internal/store/kubernetes/index.ts';
+import { conditionOf, eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
-import { conditionOf, eventually, startManagedLab } from '../controller/managed-lab.ts';
-import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../controller/management.ts';
-import { startReplica } from '../controller/replica.ts';
 import { applyPolicy, exampleSpec } from './applied-policy.ts';
 
 describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {

@@ -6,9 +6,9 @@ import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { brokenBy } from '../bad-config-scenarios.ts';
 import { checkersFor, run } from '../harness/index.ts';
 import { reportOf, travel } from '../journeys/travel.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { CHECK, exited, mint } from '../sample/cli-cluster.ts';
 import { failuresOf } from '../verdict.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { CHECK, exited, mint } from './cli-cluster.ts';
 
 const traceOf = ({ world }) => world.lines.map(({ what }) => what).join('\n');
 

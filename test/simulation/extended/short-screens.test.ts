@@ -1,9 +1,9 @@
 import { cpSync, mkdtempDisposableSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { LOAD_BALANCER } from '../ports/kube-client.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { exited } from './cli-cluster.ts';
-import { aTypicalCluster } from './typical-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aTypicalCluster } from '../sample/typical-cluster.ts';
 
 const TERMINAL = { isTerminal: true, size: { columns: 80, rows: 24 }, env: { NO_COLOR: '1' }, answers: [false] };
 const VAULT = 'vault/StatefulSet/vault';

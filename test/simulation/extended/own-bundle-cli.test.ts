@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { differingTargets, openBundle } from '../../../pkg/bundle/index.ts';
 import { aCa } from '../../builders/certificates.ts';
 import { aNewBundle, bundleText } from '../../builders/own-bundle.ts';
-import { aCluster, exited, mint } from './cli-cluster.ts';
+import { aCluster, exited, mint } from '../sample/cli-cluster.ts';
 
 const OLD = mint.bundle().bundle;
 // The new bundle keeps the Talos and Kubernetes CAs, because the simulator cannot verify a hand-off.

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { CHECKERS, run } from '../harness/index.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { exited, mint } from '../sample/cli-cluster.ts';
 import { shortened } from '../scenarios.ts';
 import { failuresOf } from '../verdict.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { exited, mint } from './cli-cluster.ts';
 
 const NEXT = { talosVersion: '1.15.0', shape: 'typed-etcd' };
 const rebootsIn = (world) => world.machines().map(({ boot }) => boot - 1);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { FaultName } from '../../../internal/lab/fault-names.ts';
 import { createFaults, LAB_FAULTS } from '../../../internal/lab/faults.ts';
-import { aCluster, CHECK, exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { aCluster, CHECK, exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 interface Sickness {
   /** The node and the component, in the plan's refusal and in the status's only finding. */

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { powerOff } from '../../../internal/simulator/index.ts';
 import { runInProcess } from '../../builders/cli.ts';
-import { aCluster, exited } from './cli-cluster.ts';
-import { giveWebARole } from './web-role.ts';
+import { aCluster, exited } from '../sample/cli-cluster.ts';
+import { giveWebARole } from '../sample/web-role.ts';
 
 describe('ichor cluster status --check', () => {
   it("fails if the bundle's encryption key differs from the nodes', even before any rotation", async () => {

@@ -5,7 +5,7 @@ import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { BRISK, MEASURED } from '../../../internal/simulator/timing.ts';
 import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
-import { aCluster, exited, mint } from './cli-cluster.ts';
+import { aCluster, exited, mint } from '../sample/cli-cluster.ts';
 
 type Cluster = Awaited<ReturnType<typeof aCluster>>;
 

@@ -3,9 +3,9 @@ import { readFinishedAbort } from '../../../internal/operations/finished-abort.t
 import { leave } from '../../../internal/simulator/topology.ts';
 import { powerOff, powerOn } from '../../../internal/simulator/transitions.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
-import { aTroubledCluster } from './troubled-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
+import { aTroubledCluster } from '../sample/troubled-cluster.ts';
 
 const POWER_ON = /^Power on cp2.* gone for good, remove its etcd member .* ichor operation retire-node .*--node cp2/;
 

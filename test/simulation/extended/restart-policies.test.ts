@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { aCaCluster } from './ca-cluster.ts';
-import { aCluster, exited } from './cli-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { aCluster, exited } from '../sample/cli-cluster.ts';
 
 const RUN = '--yes --follow --settle 1s';
 const webOf = (world) => world.kubernetes.workloads.deployments.find(({ name }) => name === 'web');

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { answer, storeConfiguration } from '../../../internal/simulator/index.ts';
-import { aCaCluster, anEmptyFolder } from './ca-cluster.ts';
-import { CHECK, exited } from './cli-cluster.ts';
+import { aCaCluster, anEmptyFolder } from '../sample/ca-cluster.ts';
+import { CHECK, exited } from '../sample/cli-cluster.ts';
 
 const ROTATE = 'cluster rotate --only talos-token --yes';
 const CONFIG_MAPS = '/api/v1/namespaces/kube-system/configmaps';

@@ -10,7 +10,7 @@ import { CONFIG_MAP } from '../../../internal/store/kubernetes/objects.ts';
 import { cipherFingerprint, readLayout } from '../../../pkg/machineconfig/index.ts';
 import { aNewCa } from '../../builders/bundle.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 const KEY = { targets: ['etcd-encryption'] };
 const ROTATE = 'cluster rotate --only etcd-encryption --yes';

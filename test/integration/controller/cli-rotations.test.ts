@@ -1,11 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { conditionOf, eventually } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
+import { aUser, expireClaim } from '../../real/controller/user.ts';
 import { describeReal } from '../../support/real.ts';
-import { conditionOf, eventually } from './managed-lab.ts';
-import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from './management.ts';
-
-import { aUser, expireClaim } from './user.ts';
 
 let server: ManagementCluster;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { aCaCluster } from './ca-cluster.ts';
-import { CHECK, exited } from './cli-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { CHECK, exited } from '../sample/cli-cluster.ts';
 
 const RUN = '--yes --follow --settle 1s';
 const WEB = 'default/Deployment/web';

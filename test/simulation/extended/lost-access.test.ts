@@ -4,8 +4,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { issueLeaf } from '../../../pkg/pki/index.ts';
 import { startKubeServer } from '../../builders/kube-server.ts';
 import { aKubeconfig } from '../../builders/kubeconfig.ts';
-import { exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 /** A controller in the cluster that it manages: its API serves a certificate from the bundle's Kubernetes CA. */
 async function aSelfHostedCluster() {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { BRISK, powerOff } from '../../../internal/simulator/index.ts';
 import { openQuickStore } from '../journeys/quick-store.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { aCluster, exited } from './cli-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { aCluster, exited } from '../sample/cli-cluster.ts';
 
 const TROUBLE = /unreachable|ECONN|refused|fail|error|; expected|was lost|its (kubelet|kube-apiserver) (is|does)/i;
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { TimedOut } from '../../../internal/operations/timed-out.ts';
 import { BRISK } from '../../../internal/simulator/index.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { exited } from './cli-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
 
 const ROTATE = 'cluster rotate --only etcd,service-account';
 const SLOW_REBOOT = { timing: { ...BRISK, shutdown: [120_000, 120_000] } };

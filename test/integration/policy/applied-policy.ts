@@ -8,7 +8,7 @@ import {
 } from '../../../api/v1alpha1/resources/index.ts';
 import { objectsOf } from '../../../internal/store/kubernetes/index.ts';
 import { type CliRun, runInProcess } from '../../builders/cli.ts';
-import type { ManagementCluster } from '../controller/management.ts';
+import type { ManagementCluster } from '../../real/controller/management.ts';
 
 /** The RotationPolicy `keys` over one cluster. */
 export interface AppliedPolicy {
