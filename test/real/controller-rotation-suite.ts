@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { type ControllerRotation, rotateWithController } from '../e2e/controller-rotation.ts';
 import {
@@ -10,28 +10,40 @@ import {
 } from '../e2e/end-state.ts';
 import { findKeyBytes, keysOf } from '../e2e/key-scan.ts';
 import { leak } from '../e2e/leak.ts';
-import { NAMESPACE, uninstallChart } from '../e2e/self-hosted.ts';
+import { NAMESPACE, selfHostingCluster, uninstallChart } from '../e2e/self-hosted.ts';
+import { describeReal } from '../support/real.ts';
 import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
+import { RIG_TOOLS } from '../talos/parts.ts';
+import { lockThreeControlPlanes } from '../talos/teardown.ts';
 
-/**
- * Tests a rotation by a controller that runs in the cluster. Leaves the cluster and its directory on new secrets, with
- * the chart uninstalled.
- */
-export function controllerRotationSuite(cluster: () => TalosCluster): void {
-  describe('a controller that replaces all nine secrets of its own cluster after a leak', () => {
+const NEEDS = { tools: RIG_TOOLS, programs: ['helm', 'nft'], root: true, linux: true };
+
+/** Tests a leak response by a controller that runs in the cluster, which has these control planes and a worker. */
+export function controllerRotationSuite(controlPlanes: 1 | 3): void {
+  describeReal(`a controller that replaces all nine secrets of its own ${controlPlanes}+1 cluster`, NEEDS, () => {
+    const stack = new AsyncDisposableStack();
+    let cluster: TalosCluster;
     let before: Before;
     let leaked: Awaited<ReturnType<typeof leak>>;
     let oldKeys: string[];
     let rotation: ControllerRotation;
     const kubectl = async (line: string) =>
-      succeeded(line, await cluster().kubectl(['-n', NAMESPACE, ...line.split(' ')]));
+      succeeded(line, await cluster.kubectl(['-n', NAMESPACE, ...line.split(' ')]));
 
     beforeAll(async () => {
-      before = await takeBefore(cluster());
-      oldKeys = await keysOf(cluster().secretsFile);
-      leaked = await leak(cluster());
-      rotation = await rotateWithController(cluster(), {
+      if (controlPlanes === 3)
+        stack.adopt(await lockThreeControlPlanes('responding to a leak'), (turn) => turn.release());
+      cluster = stack.use(await selfHostingCluster({ controlPlanes, workers: 1, name: 'prod', hidesState: true }));
+    });
+
+    afterAll(() => stack.disposeAsync());
+
+    beforeAll(async () => {
+      before = await takeBefore(cluster);
+      oldKeys = await keysOf(cluster.secretsFile);
+      leaked = await leak(cluster);
+      rotation = await rotateWithController(cluster, {
         extraArgs: ['--settle=10s'],
         example: 'leak-response.yaml',
         // The clients share the nodes' CPUs, so they poll slowly. An API server takes seconds to start, so this
@@ -41,35 +53,39 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
       console.info(JSON.stringify({ ...rotation, traffic: { ...rotation.traffic, examples: undefined } }));
     }, 2_400_000);
 
-    it('completes although the active pod is killed before one reboot and during a reboot', async () => {
-      expect(rotation).toMatchObject({
-        killedBeforeReboot: true,
-        killedDuringReboot: expect.stringMatching(/^ichor-/),
-      });
+    it('completes although the active pod is killed before a reboot', async () => {
+      expect(rotation.killedBeforeReboot).toBe(true);
       expect(await kubectl('wait --for=condition=Complete talosoperation --all')).toContain('condition met');
     });
 
-    it('fails no request and loses no write', () => {
-      expect(rotation.traffic, rotation.traffic.failures.join('\n')).toMatchObject({
-        failed: 0,
-        lostWrites: 0,
-        allDown: { times: 0 },
-      });
+    it('loses no write', () => {
+      expect(rotation.traffic.lostWrites).toBe(0);
     });
 
-    it('reboots each control plane twice and no worker', () => {
-      const reboots = cluster().machines.map((machine) => machine.boots() - (before.boots[machine.name] ?? 0));
+    // The reboot of an only control plane stops the API and the controller.
+    if (controlPlanes === 3) {
+      it('fails no request, although the active pod is also killed during a reboot', () => {
+        expect(rotation.killedDuringReboot).toMatch(/^ichor-/);
+        expect(rotation.traffic, rotation.traffic.failures.join('\n')).toMatchObject({
+          failed: 0,
+          allDown: { times: 0 },
+        });
+      });
+    }
 
-      expect(reboots).toEqual([2, 2, 2, 0]);
+    it('reboots each control plane twice and no worker', () => {
+      const reboots = cluster.machines.map((machine) => machine.boots() - (before.boots[machine.name] ?? 0));
+
+      expect(reboots).toEqual([...Array(controlPlanes).fill(2), 0]);
     });
 
     it('leaves a healthy cluster with valid configs', async () => {
-      await expectHealthy(cluster());
-      await expectValidConfigurations(cluster());
+      await expectHealthy(cluster);
+      await expectValidConfigurations(cluster);
     });
 
     it('leaves no endpoint that accepts the old credentials', async () => {
-      await expectOldRefused(cluster(), before, CA_TARGETS);
+      await expectOldRefused(cluster, before, CA_TARGETS);
       await leaked.expectWorthless();
     });
 
@@ -79,12 +95,12 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
         objects: await kubectl('get talosclusters,talosmachines,talosoperations,events,configmaps -o yaml'),
       };
 
-      expect(findKeyBytes(texts, [...oldKeys, ...(await keysOf(cluster().secretsFile))])).toEqual([]);
+      expect(findKeyBytes(texts, [...oldKeys, ...(await keysOf(cluster.secretsFile))])).toEqual([]);
     });
 
     it('keeps the bundle Secret when the TalosCluster is deleted and the chart is uninstalled', async () => {
       await kubectl('delete taloscluster prod');
-      await uninstallChart(cluster());
+      await uninstallChart(cluster);
 
       expect(await kubectl('get secrets -o name')).toContain('secret/prod-bundle');
     });

@@ -1,0 +1,3 @@
+import { controllerRotationSuite } from '../real/controller-rotation-suite.ts';
+
+controllerRotationSuite(3);
