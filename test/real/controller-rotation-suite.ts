@@ -32,8 +32,7 @@ export function controllerRotationSuite(controlPlanes: 1 | 3): void {
       succeeded(line, await cluster.kubectl(['-n', NAMESPACE, ...line.split(' ')]));
 
     beforeAll(async () => {
-      if (controlPlanes === 3)
-        stack.adopt(await lockThreeControlPlanes('responding to a leak'), (turn) => turn.release());
+      if (controlPlanes === 3) stack.use(await lockThreeControlPlanes('responding to a leak'));
       cluster = stack.use(await selfHostingCluster({ controlPlanes, workers: 1, name: 'prod', hidesState: true }));
     });
 

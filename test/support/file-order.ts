@@ -16,7 +16,7 @@ export const LONG_FILES: readonly string[] = [
   'test/conformance/talos/legacy-shape.test.ts',
   'test/talos/lifecycle.test.ts',
   'test/integration/talos-client-limits.test.ts',
-  // The two longest files of `npm run test:real`.
+  // Long files of `npm run test:real` that Vitest would start last, because they are small.
   'test/real/compatibility/compatibility.test.ts',
   'test/real/files/git-sequences/single.test.ts',
   // These wait for minutes while other tests use the processors.
