@@ -1,11 +1,11 @@
 import { expect, it, onTestFailed } from 'vitest';
 import { ROOT } from '../../architecture/sources.ts';
+import { applyPolicy } from '../../integration/policy/applied-policy.ts';
 import { giveWebARole } from '../../simulation/sample/web-role.ts';
 import { describeReal } from '../../support/real.ts';
 import { output } from '../../support/run.ts';
 import { buildSettings } from '../../support/user-settings.ts';
 import { toolPath } from '../../tools/tools.ts';
-import { applyPolicy } from '../policy/applied-policy.ts';
 import { eventually, type ManagedLab, startManagedLab } from './managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from './management.ts';
 import { startReplica } from './replica.ts';
