@@ -29,11 +29,17 @@ const TLS_RELOAD_MS = 60_000;
 const HTTP2 = { settings: { maxConcurrentStreams: 100 } };
 
 /** Serves HTTP/1.1 and HTTP/2 on one port. Errors: `usage` if the port or the TLS files cannot be used. */
-export async function listen(address: ListenAddress, handler: RequestHandler, log: Logger): Promise<Listener> {
+export async function listen(
+  address: ListenAddress,
+  handler: RequestHandler,
+  log: Logger,
+  idleMs: number = IDLE_MS,
+): Promise<Listener> {
+  const patient = keepingOpen(handler, idleMs);
   const sockets = new Set<net.Socket>();
   let server: net.Server;
   try {
-    server = 'tls' in address ? await secureServer(address.tls, handler, log) : plainServer(handler);
+    server = 'tls' in address ? await secureServer(address.tls, patient, log, idleMs) : plainServer(patient, idleMs);
     server.maxConnections = MAX_CONNECTIONS;
     server.on('connection', (socket) => {
       sockets.add(socket);
@@ -59,18 +65,32 @@ export async function listen(address: ListenAddress, handler: RequestHandler, lo
   };
 }
 
+/**
+ * Keeps a connection from counting as idle while its client waits for a response. Closing it would not stop the call,
+ * and the client would not learn the result.
+ */
+function keepingOpen(handler: RequestHandler, idleMs: number): RequestHandler {
+  return (request, response) => {
+    const connection = 'stream' in request ? request.stream.session : request.socket;
+    const timer = setInterval(() => response.headersSent || connection?.setTimeout(idleMs), idleMs / 2).unref();
+    response.once('close', () => clearInterval(timer));
+    handler(request, response);
+  };
+}
+
 /** Creates the TLS server. It reloads the certificate periodically, because cert-manager renews it in place. */
 async function secureServer(
   { certFile, keyFile }: TlsFiles,
   handler: RequestHandler,
   log: Logger,
+  idleMs: number,
 ): Promise<net.Server> {
   const read = async () => ({ cert: await readFile(certFile), key: await readFile(keyFile) });
   const server = http2.createSecureServer(
     { ...(await read()), ...HTTP2, allowHTTP1: true, handshakeTimeout: 10_000 },
     handler,
   );
-  server.setTimeout(IDLE_MS);
+  server.setTimeout(idleMs);
   server.once('listening', () => {
     const timer = setInterval(() => {
       read()
@@ -86,14 +106,14 @@ async function secureServer(
  * Creates a server without TLS that picks the protocol from a connection's first bytes: HTTP/1.1 for browsers, and
  * HTTP/2 for gRPC clients.
  */
-function plainServer(handler: RequestHandler): net.Server {
+function plainServer(handler: RequestHandler, idleMs: number): net.Server {
   const first = http.createServer(handler);
   const second = http2.createServer(HTTP2, handler);
-  first.setTimeout(IDLE_MS);
-  second.setTimeout(IDLE_MS);
+  first.setTimeout(idleMs);
+  second.setTimeout(idleMs);
   return net.createServer({ noDelay: true }, (socket) => {
     const drop = (): void => void socket.destroy();
-    socket.on('error', drop).setTimeout(IDLE_MS, drop);
+    socket.on('error', drop).setTimeout(idleMs, drop);
     socket.on('readable', function dispatch() {
       const start = socket.read(3) as Buffer | null;
       if (start === null) return;
