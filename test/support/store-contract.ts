@@ -236,6 +236,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     const created = await other.createOperation({ name: 'a', spec, finalizers: [ROTATION_FINALIZER] });
     const deleted = (await other.deleteOperation('a')) ?? created;
     expect(deleted.metadata.deletionTimestamp).toBeDefined();
+    expect(deleted.metadata.generation).toBe(created.metadata.generation + 1);
     await holder.updateOperation(deleted, { status: pendingStatus(), finalizers: [] });
     expect([await other.readOperation('a'), await other.deleteOperation('a')]).toEqual([undefined, undefined]);
     await expect(holder.updateOperation(deleted, { status: pendingStatus() })).rejects.toThrow(StaleOperationError);

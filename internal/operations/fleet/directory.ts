@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import type { Remedy } from '../../../api/v1alpha1/index.ts';
+import type { Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import { unverifiedText } from '../../rotation/outcomes/unverified.ts';
 import { isBlocked } from '../../rotation/queue.ts';
@@ -30,6 +30,8 @@ import {
 interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'findings' | 'next' | 'problem'> {
   readonly nodes: readonly NodeOverview[];
   readonly pastReturn?: Stop['pastReturn'];
+  /** The `operationsKey` from when the reading began. */
+  readonly operations?: string;
 }
 
 const UNREAD = { drift: [], findings: [], next: undefined };
@@ -62,18 +64,31 @@ export function createDirectoryFleet(
    */
   function latestSurvey(maxAgeMs: number): Survey {
     if (clock.monotonic() - surveyedAt > maxAgeMs) {
-      surveying ??= takeSurvey({ ...options.ports, logPace }, survey, runner.stop, commands).then((taken) => {
-        survey = taken;
-        surveyedAt = clock.monotonic();
-        surveying = undefined;
-      });
+      surveying ??= store
+        .listOperations()
+        .then(operationsKey, () => '')
+        .then(async (operations) => {
+          survey = { ...(await takeSurvey({ ...options.ports, logPace }, survey, runner.stop, commands)), operations };
+          surveyedAt = clock.monotonic();
+          surveying = undefined;
+        });
     }
     return survey;
   }
 
   async function overview(): Promise<ClusterOverview> {
     const [operations, stop] = await Promise.all([store.listOperations(), runner.stop()]);
-    const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
+    const isOutdated = survey.checkedAt !== undefined && survey.operations !== operationsKey(operations);
+    const {
+      nodes: _nodes,
+      pastReturn: _pastReturn,
+      operations: _key,
+      ...read
+    } = latestSurvey(isOutdated ? 0 : OVERVIEW_MAX_AGE_MS);
+    // Advice from before an operation was started, aborted or removed no longer applies.
+    const found = isOutdated
+      ? { ...read, next: undefined, findings: read.findings.filter(({ operation }) => operation === undefined) }
+      : read;
     // The nodes are read only while the UI is open, so the cached state may be too old to show as current.
     const isOld = clock.monotonic() - surveyedAt > BELIEVED_MS;
     const activeOperation = activeOperationOf(operations, stop);
@@ -144,6 +159,11 @@ export function createDirectoryFleet(
       await Promise.all([idle(), surveying]);
     },
   };
+}
+
+/** A text that changes when an operation is created, aborted or removed. */
+function operationsKey(operations: readonly TalosOperation[]): string {
+  return operations.map(({ metadata }) => `${metadata.uid} ${metadata.deletionTimestamp}`).join();
 }
 
 /** Reads the state of the cluster for the UI. While Kubernetes is down, the nodes in `previous` stay listed. */

@@ -67,6 +67,21 @@ it.each([
   expect(given(after)).toMatchObject({ state: 'Running', message, advice: '', remedies: [] });
 });
 
+it.each([
+  ['InProgress', 'AwaitingCredentials', 'Abandoning'],
+  ['Paused', 'PausedByUser', 'Abandoning'],
+  ['Paused', 'EtcdAlarm', 'Blocked'],
+])('drops the advice of %s %s from an abort until the engine has seen it', (phase, reason, state) => {
+  const remedies = [{ action: 'run', description: 'Continue.' }];
+  const aborted = anOperation({ stage: 'Accepting', deleted: true });
+  const marked = { ...aborted, metadata: { ...aborted.metadata, generation: 2 } };
+  const given = (observedGeneration: number) =>
+    operationStanding(withStatus(marked, { phase, reason, remedies, observedGeneration }));
+
+  expect(given(1)).toMatchObject({ state: 'Abandoning', reason: 'Abandoning', advice: '', remedies: [] });
+  expect(given(2)).toMatchObject({ state, reason, remedies });
+});
+
 describe('an operation that no process runs', () => {
   const stop = { message: 'No process is running this operation.', advice: 'Resume it.' };
   const waiting = anOperation({ stage: 'AwaitingCredentials', annotations: { [HANDOFF_ANNOTATION]: '' } });

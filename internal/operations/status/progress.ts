@@ -29,9 +29,18 @@ export interface Standing extends Pick<Stop, 'message' | 'advice'> {
   readonly remedies: readonly Remedy[];
 }
 
+/** Until the engine has seen an abort, the status still has the advice for continuing the operation. */
+const UNSEEN_ABORT: Standing = {
+  state: 'Abandoning',
+  reason: 'Abandoning',
+  message: 'the abort was requested, and Ichor is checking what to roll back',
+  advice: '',
+  remedies: [],
+};
+
 /** What an operation is doing or waiting for, from the stored operation alone. */
 export function operationStanding(operation: TalosOperation, stop?: Stop): Standing {
-  const { spec, status } = operation;
+  const { metadata, spec, status } = operation;
   const { reason, message, remedies = [] } = status;
   const stored = { reason, message, remedies, advice: adviceFor(reason) };
   const isAbandoning = isBeingAborted(operation);
@@ -42,6 +51,7 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
   if (stop !== undefined) return whileStopped(operation, stop);
   if (reason === 'ForeignOperation' && subjectOf(status).admittedBehind !== undefined && status.phase === 'Pending')
     return { ...stored, advice: '', state: 'Queued' };
+  if (isAbandoning && status.observedGeneration < metadata.generation) return UNSEEN_ABORT;
   if (isBlocked(operation)) return { ...stored, state: 'Blocked' };
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
   const answer = unseenAnswer(operation);

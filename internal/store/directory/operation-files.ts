@@ -92,7 +92,9 @@ export async function deleteOperation(at: OperationFiles, name: string): Promise
   if (stored === undefined || stored.metadata.deletionTimestamp !== undefined) return stored;
   if (isUnderWay(stored)) requireUnderstood(stored);
   const deletionTimestamp = new Date(at.now()).toISOString();
-  const marked = { ...stored, metadata: { ...nextVersion(stored), deletionTimestamp } };
+  // As in Kubernetes, a new generation shows that the status predates the deletion.
+  const generation = stored.metadata.generation + 1;
+  const marked = { ...stored, metadata: { ...nextVersion(stored), generation, deletionTimestamp } };
   await writeOrRemove(at, path, marked);
   return marked;
 }
