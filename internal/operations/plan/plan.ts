@@ -30,6 +30,7 @@ import { plannedRestarts, totalOf } from '../../rotation/workloads/estimate.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { plannedHold } from '../../rotation/workloads/switch-hold.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
 import { admit } from '../admission/admit.ts';
 import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
 import type { Refusal, Rotate } from '../admission/move.ts';
@@ -54,6 +55,7 @@ import { type Estimate, estimateFor, withEstimate } from './estimate.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
 import { dependentsOf, type PodsToRestart } from './in-cluster.ts';
+import { leakNote } from './leak-note.ts';
 import { measuredDurations } from './measured.ts';
 import { policyNotes } from './policy-notes.ts';
 import { reachabilityNotes } from './reachability.ts';
@@ -273,6 +275,8 @@ async function findingsFor(
     storage?.blocking?.includes(text) ? blocking(text) : text,
   );
   const found = [
+    // Admission reports a list of leaks that cannot be read.
+    ...leakNote(operation, bundle, await readLeaks(store).catch(() => [])),
     ...(await readerNotes(store, operation.spec)),
     ...backupNote(plan, lastBackupAt, clock.now()),
     ...notes('risk', ...expiryWarnings(bundle, clock.now())),
