@@ -40,7 +40,9 @@ export function SignIn({ error }: { error: ConnectError | undefined }): ReactNod
             <Label>Token</Label>
             <Input />
             <FieldError className="tinted danger">
-              <span role="alert">Paste the token alone or the whole link, with no spaces.</span>
+              <span role="alert">
+                The link or token is incomplete. Paste the token alone or the whole link, with no spaces.
+              </span>
             </FieldError>
           </TextField>
           <Button type="submit" className="button primary">
@@ -50,7 +52,8 @@ export function SignIn({ error }: { error: ConnectError | undefined }): ReactNod
         <p className="muted">
           For the controller, use a Kubernetes token, such as one from{' '}
           <code>kubectl create token ACCOUNT -n NAMESPACE</code>. For <code>ichor ui</code>, open or paste the link that
-          it printed. For a lab, <code>ichor lab status DIRECTORY</code> prints the link.
+          it printed. For a lab that was started with <code>--controller</code>, <code>ichor lab status DIRECTORY</code>{' '}
+          prints the link.
         </p>
       </Page>
     </div>

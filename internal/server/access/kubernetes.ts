@@ -62,7 +62,10 @@ export function createKubernetesAccess(client: Pick<KubeClient, 'request'>, log:
         { token },
       );
       if (authenticated !== true || !user?.username) {
-        throw new ConnectError('Kubernetes does not accept this token. It may have expired.', Code.Unauthenticated);
+        throw new ConnectError(
+          'Kubernetes does not accept this token. It may have expired, or the link or token may be incomplete.',
+          Code.Unauthenticated,
+        );
       }
       return {
         name: user.username,

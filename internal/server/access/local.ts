@@ -10,6 +10,13 @@ export function createLocalAccess(user: string): Access & { readonly token: stri
     // Stops DNS rebinding. Any port is allowed, so that an SSH tunnel works.
     allowsHost: (host) => /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i.test(host),
     async authenticate(given) {
+      // The length of a token is no secret.
+      if (given.length < token.length) {
+        throw new ConnectError(
+          'The link or token is incomplete. Copy the whole link that ichor ui printed.',
+          Code.Unauthenticated,
+        );
+      }
       if (!timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', token, 'buffer'))) {
         throw new ConnectError(
           'The token changes each time ichor ui starts. Open the link that it printed.',

@@ -81,6 +81,13 @@ describeReal('signing in to ichor ui in Chromium', { programs: ['chromium'] }, (
     await tab.page.goto(`${ui.url.slice(0, -10)}…`);
     await expect.poll(alerts).toEqual([expect.stringContaining('Paste the token alone or the whole link')]);
 
+    for (const link of [ui.url.slice(0, -10), ui.url.replace(/en=.*/, '')]) {
+      await tab.page.goto('about:blank');
+      await tab.page.goto(link);
+      await expect.poll(alerts).toEqual([expect.stringContaining('The link or token is incomplete')]);
+    }
+    await tab.see('For a lab that was started with --controller, ichor lab status');
+
     await enter(tab, 'Token', ui.url);
 
     await tab.see('Cluster directory');

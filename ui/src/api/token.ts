@@ -78,7 +78,8 @@ export function setToken(token: string | null): void {
 /** Signs in with the token in the link that `ichor ui` prints, and removes the token from the address bar. */
 export function adoptLaunchToken(): void {
   const { hash } = location;
-  if (!hash.startsWith('#token')) return;
+  // A link may have been cut off anywhere.
+  if (hash === '' || !'#token'.startsWith(hash.slice(0, 6))) return;
   history.replaceState(null, '', location.pathname + location.search);
   const token = hash.startsWith('#token=') ? tokenIn(hash) : undefined;
   if (token === undefined) setMalformed(true);
