@@ -12,6 +12,12 @@ function uncover(element: HTMLElement): void {
   shown.scrollIntoView({ block: 'nearest' });
 }
 
+/** Scrolls to a control that has kept the focus while the content around it changed. */
+export function keepInSight(element: HTMLElement): void {
+  element.scrollIntoView({ block: 'nearest' });
+  uncover(element);
+}
+
 /**
  * Keeps the keyboard's focus in sight. If the focused element leaves the page, as a button does once it has done its
  * work, the focus moves to the page's status, or else to its heading.

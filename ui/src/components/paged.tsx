@@ -1,5 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { Button } from 'react-aria-components';
+import { flushSync } from 'react-dom';
+import { keepInSight } from '../focus.ts';
 
 interface PagedProps<T> {
   readonly items: readonly T[];
@@ -15,6 +17,21 @@ export function Paged<T>({ items, size, label, children }: PagedProps<T>): React
   const last = Math.max(0, Math.ceil(items.length / size) - 1);
   const page = Math.min(wanted, last);
   const shown = items.slice(page * size, (page + 1) * size);
+  // A button that is really disabled would lose the focus.
+  const button = (text: string, to: number): ReactNode => (
+    <Button
+      className="button"
+      aria-disabled={to < 0 || to > last}
+      onPress={({ target }) => {
+        if (to < 0 || to > last) return;
+        flushSync(() => setWanted(to));
+        // Pages differ in height, so the button has moved.
+        if (target instanceof HTMLElement) keepInSight(target);
+      }}
+    >
+      {text}
+    </Button>
+  );
   return (
     <>
       {children(shown)}
@@ -23,12 +40,8 @@ export function Paged<T>({ items, size, label, children }: PagedProps<T>): React
           <span className="muted">
             {page * size + 1}–{page * size + shown.length} of {items.length.toLocaleString('en')} {label}
           </span>
-          <Button className="button" isDisabled={page === 0} onPress={() => setWanted(page - 1)}>
-            Previous
-          </Button>
-          <Button className="button" isDisabled={page === last} onPress={() => setWanted(page + 1)}>
-            Next
-          </Button>
+          {button('Previous', page - 1)}
+          {button('Next', page + 1)}
         </nav>
       )}
     </>
