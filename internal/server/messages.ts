@@ -53,8 +53,8 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
   return create(ClusterSchema, {
     ...cluster,
     drift: [...cluster.drift],
-    findings: cluster.findings.map(({ kind, message, detail = '', causedBy = '', operation = '' }) => ({
-      ...{ kind, message, detail, causedBy, operation },
+    findings: cluster.findings.map(({ kind, message, detail = '', causedBy = '', operation = '', targets = [] }) => ({
+      ...{ kind, message, detail, causedBy, operation, targets },
     })),
     choices: (cluster.next?.choices ?? []).map(({ label, ...step }) => ({ label, step })),
     checkedAt: timestampOf(cluster.checkedAt),
