@@ -2,6 +2,7 @@ import { type ReactNode, useCallback, useMemo } from 'react';
 import { Button, Link, RouterProvider } from 'react-aria-components';
 import type { GetSessionResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { api, isRefusal } from './api/client.ts';
+import { SessionStore } from './api/connection.ts';
 import { usePoll } from './api/hooks.ts';
 import { lastRejection, signOut, useToken } from './api/token.ts';
 import { ClusterPage } from './clusters/cluster-page.tsx';
@@ -116,7 +117,9 @@ function Shell({ session, children }: { session?: GetSessionResponse | undefined
           </Button>
         )}
       </header>
-      <main>{children}</main>
+      <main>
+        <SessionStore value={session?.store}>{children}</SessionStore>
+      </main>
     </>
   );
 }

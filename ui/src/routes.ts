@@ -1,4 +1,4 @@
-import { useSyncExternalStore } from 'react';
+import { useEffect, useState, useSyncExternalStore } from 'react';
 import type { ClusterRef, OperationRef } from './api/client.ts';
 
 export type Route =
@@ -30,10 +30,29 @@ export function routeOf(path: string): Route {
   }
 }
 
-export function navigate(path: string): void {
-  history.pushState(null, '', path);
+/** What a link tells the page that it opens. */
+export interface Arrival {
+  /** The cluster's page opens a leak response for these secrets. */
+  readonly leaked: readonly string[];
+}
+
+declare module 'react-aria-components' {
+  interface RouterConfig {
+    routerOptions: Arrival;
+  }
+}
+
+export function navigate(path: string, arrival?: Arrival): void {
+  history.pushState(arrival, '', path);
   dispatchEvent(new PopStateEvent('popstate'));
   scrollTo(0, 0);
+}
+
+/** What the link to this page has told it. A reload or the Back button does not repeat it. */
+export function useArrival(): Arrival | undefined {
+  const [arrival] = useState(() => (history.state as Arrival | null) ?? undefined);
+  useEffect(() => history.replaceState(null, ''), []);
+  return arrival;
 }
 
 function subscribe(onChange: () => void): () => void {

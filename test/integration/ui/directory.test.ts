@@ -26,7 +26,10 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
       await planAndStart(tab);
       expect(tab.page.url()).not.toContain('token');
       await ui[Symbol.asyncDispose]();
-      await tab.see('Reconnecting');
+      await tab.see(
+        'If ichor ui has stopped, its rotation has stopped too. Start ichor ui again, and open the new link',
+      );
+      expect(await tab.page.locator('.page-head .badge').allTextContents()).toEqual(['Unknown']);
       await tab.inspect('reconnecting');
       expect(tab.problems).toEqual([]);
     }

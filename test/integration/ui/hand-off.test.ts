@@ -27,7 +27,7 @@ async function aSite(size: object) {
     await tab.see('Action required');
     return operation.name;
   }
-  return Object.assign(stack.move(), { directory, lab, tab, api, open, rotate });
+  return Object.assign(stack.move(), { directory, lab, ui, tab, api, open, rotate });
 }
 
 async function works(kubeconfig: string): Promise<boolean> {
@@ -82,6 +82,47 @@ describeReal('the hand-off in Chromium', { programs: ['chromium'] }, () => {
 
     await page.getByRole('link', { name: 'Go to the cluster' }).click();
     await page.getByRole('row', { name: new RegExp(`${name}.*Aborted`) }).waitFor();
+    expect(tab.problems).toEqual([]);
+  });
+
+  it('says that a request without an answer may still take effect, and lets its dialog close', async () => {
+    await using site = await aSite({ workers: 0 });
+    const { tab } = site;
+    const { page } = tab;
+    await page.route('**/CreateOperation', (route) => route.fetch({ timeout: 0 }).then(() => route.abort()));
+    await page.getByRole('link', { name: 'lab', exact: true }).click();
+    for (const button of ['Rotate', 'Review plan', 'Start rotation']) await tab.press(button);
+    await page.getByRole('alert').getByText('The rotation may still start', { exact: true }).waitFor();
+    const started = page.getByRole('dialog').getByRole('link');
+    await started.waitFor();
+    await tab.inspect('start-dropped');
+    await started.click();
+    await tab.see('Action required');
+
+    // A proxy gives up on the request.
+    await page.route(/(Pause|Delete)Operation$/, (route) => route.fulfill({ status: 504, json: { message: 'late' } }));
+    await tab.press('Pause');
+    await tab.see('The operation may still pause');
+    await tab.press('Dismiss');
+    await tab.confirm('Abort');
+    await tab.see('The rotation may still be aborted');
+    await tab.press('Close');
+
+    for (const file of ['talosconfig', 'kubeconfig']) await tab.download(`Download ${file}`);
+    await tab.inspect('downloaded');
+    {
+      using _suspended = site.ui.suspend();
+      const dialog = page.getByRole('alertdialog');
+      await tab.confirm('Complete hand-off');
+      await dialog.getByText('The hand-off may still complete').waitFor();
+      await dialog.getByText('Ichor is not answering').waitFor();
+      await tab.inspect('suspended');
+      await page.keyboard.press('Escape');
+      await dialog.waitFor({ state: 'detached' });
+      await tab.press('Complete hand-off');
+      await tab.press('Close');
+    }
+    await page.locator('[aria-current=step]', { hasText: /Issuing|Dropping/ }).waitFor();
     expect(tab.problems).toEqual([]);
   });
 

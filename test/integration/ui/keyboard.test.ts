@@ -90,12 +90,28 @@ describeReal('the keyboard on a phone in Chromium', { programs: ['chromium'] }, 
 
     for (const file of ['talosconfig', 'kubeconfig'])
       await Promise.all([page.waitForEvent('download'), choose(page, `Download ${file}`)]);
+    await expect.poll(() => page.locator('.button.primary').allTextContents()).toEqual(['Complete hand-off']);
     await choose(page, 'Complete hand-off');
     await choose(page, 'Complete hand-off');
 
     await expectStatus(page, /./);
     await tab.see('Report (JSON)');
     await expectStatus(page, /was replaced/);
+
+    // Each button is pressed once more than there are pages to turn.
+    const pager = page.getByRole('navigation', { name: 'Pages of events' });
+    const pages = Math.ceil(Number(/of (\d+)/.exec(await pager.textContent())[1]) / 12);
+    for (const text of ['Next', 'Previous']) {
+      const button = pager.getByRole('button', { name: text });
+      await button.focus();
+      for (let presses = 0; presses < pages; presses += 1) {
+        await page.keyboard.press('Enter');
+        await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
+        expect(await focusIn(page)).toMatchObject({ text, isInSight: true });
+      }
+      expect(await button.isDisabled()).toBe(true);
+    }
+    expect(await pager.textContent()).toMatch(/^1–12 /);
     expect(tab.problems).toEqual([]);
   });
 });

@@ -5,7 +5,10 @@ import { expect } from 'vitest';
 import { builtIchor } from '../../support/built-ichor.ts';
 
 /** Runs `ichor ui` on a cluster directory. */
-export async function startUi(directory: string, ...options: string[]): Promise<AsyncDisposable & { url: string }> {
+export async function startUi(
+  directory: string,
+  ...options: string[]
+): Promise<AsyncDisposable & { url: string; suspend(): Disposable }> {
   const child = spawn(
     process.execPath,
     [await builtIchor({ withUi: true }), 'ui', '--dir', directory, '--settle', '1s', ...options],
@@ -19,6 +22,10 @@ export async function startUi(directory: string, ...options: string[]): Promise<
   expect(line).toMatch(/^Open http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
   return {
     url: line.slice('Open '.length),
+    suspend() {
+      child.kill('SIGSTOP');
+      return { [Symbol.dispose]: () => void child.kill('SIGCONT') };
+    },
     async [Symbol.asyncDispose]() {
       child.kill('SIGINT');
       expect(await closed).toEqual([0, null]);

@@ -27,6 +27,16 @@ export function isRefusal({ code }: ConnectError): boolean {
   return [Code.Unauthenticated, Code.PermissionDenied, Code.NotFound, Code.InvalidArgument].includes(code);
 }
 
+/** Whether the error comes from the browser or from a proxy, and so does not say what Ichor did with the request. */
+export function isUnanswered(error: ConnectError): boolean {
+  return !error.metadata.has('Ichor-Response') && !isRefusal(error);
+}
+
+/** Whether a request may have taken effect, or may still do so, in spite of this error. */
+export function isInconclusive(error: ConnectError): boolean {
+  return isUnanswered(error) || [Code.Canceled, Code.DeadlineExceeded, Code.Internal].includes(error.code);
+}
+
 /** Keeps only the fields that identify an operation, to send them as a request. */
 export function refOf({ namespace, cluster, name }: OperationRef): OperationRef {
   return { namespace, cluster, name };

@@ -96,10 +96,17 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, everyMs: n
   return useStream(source, everyMs);
 }
 
+/** How long a call may take before the user is told that it has no answer yet. */
+const LATE_MS = 3_000;
+
 export interface Action {
   readonly isPending: boolean;
+  /** Whether the call has been pending for a while. */
+  readonly isLate: boolean;
   readonly error: ConnectError | undefined;
-  run(work: () => Promise<unknown>): void;
+  /** What the call may still do without an answer, such as "The rotation may still start". A read has none. */
+  readonly effect: string | undefined;
+  run(work: () => Promise<unknown>, effect?: string): void;
   /** Forgets the error. */
   readonly clear: () => void;
 }
@@ -108,13 +115,21 @@ export interface Action {
 export function useAction(): Action {
   const [isPending, setPending] = useState(false);
   const [error, setError] = useState<ConnectError>();
-  function run(work: () => Promise<unknown>): void {
+  const [isLate, setLate] = useState(false);
+  const [effect, setEffect] = useState<string>();
+  function run(work: () => Promise<unknown>, itsEffect?: string): void {
+    const timer = window.setTimeout(() => setLate(true), LATE_MS);
     setPending(true);
+    setEffect(itsEffect);
     setError(undefined);
     work()
       .catch((cause: unknown) => setError(ConnectError.from(cause)))
-      .finally(() => setPending(false));
+      .finally(() => {
+        clearTimeout(timer);
+        setLate(false);
+        setPending(false);
+      });
   }
   const clear = useCallback(() => setError(undefined), []);
-  return { isPending, error, run, clear };
+  return { isPending, isLate, error, effect, run, clear };
 }

@@ -43,7 +43,7 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   // Keep the start button mounted, so that its open dialog survives when another operation starts or ends.
   const action = (
     <>
-      {mayRotate && <StartButton target={target} isLeakOnly={active !== undefined} />}
+      {mayRotate && cluster && <StartButton target={target} cluster={cluster} />}
       {active !== undefined && (
         <Link className="button primary" href={operationPath({ ...target, name: active.name })}>
           View rotation
@@ -54,6 +54,7 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   return (
     <Page
       title={target.cluster}
+      error={remote.error}
       parents={[{ title: 'Clusters', href: '/' }]}
       badges={cluster && <ClusterBadges cluster={cluster} isOffline={remote.error !== undefined} />}
       subtitle={

@@ -30,7 +30,12 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
     </>
   );
   return (
-    <Page title="Clusters" subtitle="The age and expiry of every secret" actions={hasNamespaces && filters}>
+    <Page
+      title="Clusters"
+      subtitle="The age and expiry of every secret"
+      actions={hasNamespaces && filters}
+      error={remote.error}
+    >
       <LoadedList remote={remote} namespace={namespace} label="clusters">
         {(clusters) => (
           <Fleet

@@ -1,4 +1,4 @@
-import type { ReactNode } from 'react';
+import { type ReactNode, useState } from 'react';
 import {
   Button,
   CheckboxButton,
@@ -10,7 +10,7 @@ import {
   Modal,
 } from 'react-aria-components';
 import { type Action, useAction } from '../api/hooks.ts';
-import { Failure } from './feedback.tsx';
+import { Answer, isInDoubt } from './answer.tsx';
 import { Icon } from './icon.tsx';
 
 export function Checkbox({
@@ -35,6 +35,8 @@ export function Checkbox({
 interface ActionButtonProps {
   readonly action: Action;
   readonly work: () => Promise<unknown>;
+  /** As in `Action`. Give it for every call that changes something. */
+  readonly effect?: string;
   readonly variant?: 'primary' | 'destructive' | 'plain';
   readonly isDisabled?: boolean;
   readonly children: ReactNode;
@@ -44,6 +46,7 @@ interface ActionButtonProps {
 export function ActionButton({
   action,
   work,
+  effect,
   variant = 'plain',
   isDisabled = false,
   children,
@@ -56,7 +59,7 @@ export function ActionButton({
       // Most buttons have unmounted by the time it is read.
       aria-disabled={action.isPending}
       onPress={() => {
-        if (!action.isPending) action.run(work);
+        if (!action.isPending) action.run(work, effect);
       }}
     >
       {action.isPending && <Icon name="spinner" />}
@@ -65,9 +68,37 @@ export function ActionButton({
   );
 }
 
+interface CallDialog {
+  readonly isOpen: boolean;
+  readonly onOpenChange: (isOpen: boolean) => void;
+  /** Closes the dialog because its call has succeeded. */
+  readonly close: () => void;
+}
+
+/**
+ * The state of a dialog that makes a call. A call that has been sent cannot be cancelled, so the dialog stays until it
+ * says so. If the user closes it and the call then fails, it opens again.
+ */
+export function useCallDialog(action: Action, startsOpen = false): CallDialog {
+  const [isOpen, setOpen] = useState(startsOpen);
+  if (action.error !== undefined && !isOpen) setOpen(true);
+  return {
+    isOpen,
+    onOpenChange(opens) {
+      if (!opens && action.isPending && !action.isLate) return;
+      action.clear();
+      setOpen(opens);
+    },
+    close: () => setOpen(false),
+  };
+}
+
 interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children' | 'isDisabled'> {
   readonly label: string;
   readonly question: string;
+  readonly effect: string;
+  /** Marks the button as the user's next step. */
+  readonly isNext?: boolean;
   /** What to check before answering. */
   readonly details?: ReactNode;
   readonly variant: 'primary' | 'destructive';
@@ -78,17 +109,18 @@ interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children' | 'is
 /** A button that asks before it makes its call. A refusal is shown in the dialog. */
 export function ConfirmButton(props: ConfirmProps): ReactNode {
   const action = useAction();
+  const dialog = useCallDialog(action);
   return (
-    <DialogTrigger onOpenChange={action.clear}>
+    <DialogTrigger isOpen={dialog.isOpen} onOpenChange={dialog.onOpenChange}>
       {props.tooLate === undefined && (
-        <Button className="button" isDisabled={props.isDisabled ?? false}>
+        <Button className={props.isNext ? 'button primary' : 'button'} isDisabled={props.isDisabled ?? false}>
+          {action.isLate && <Icon name="spinner" />}
           {props.label}
         </Button>
       )}
-      {/* A call that has been sent cannot be cancelled. */}
-      <Modal className="modal narrow" isDismissable={!action.isPending} isKeyboardDismissDisabled={action.isPending}>
+      <Modal className="modal narrow" isDismissable>
         <Dialog role="alertdialog" className="stack">
-          {({ close }) => <Confirmation {...props} action={action} close={close} />}
+          <Confirmation {...props} action={action} close={dialog.close} />
         </Dialog>
       </Modal>
     </DialogTrigger>
@@ -102,6 +134,7 @@ function Confirmation({
   variant,
   tooLate,
   work,
+  effect,
   action,
   close,
   children,
@@ -113,13 +146,13 @@ function Confirmation({
       {isPossible && details}
       {isPossible ? <p>{children}</p> : <p role="alert">{tooLate}</p>}
       <div className="stack pinned">
-        <Failure error={action.error} />
+        <Answer action={action} />
         <div className="row end">
-          <Button slot="close" className="button" isDisabled={action.isPending}>
-            {isPossible ? 'Cancel' : 'Close'}
+          <Button slot="close" className="button" isDisabled={action.isPending && !action.isLate}>
+            {isPossible && !isInDoubt(action) ? 'Cancel' : 'Close'}
           </Button>
           {isPossible && (
-            <ActionButton action={action} variant={variant} work={() => work().then(close)}>
+            <ActionButton action={action} variant={variant} effect={effect} work={() => work().then(close)}>
               {label}
             </ActionButton>
           )}

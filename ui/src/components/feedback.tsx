@@ -1,6 +1,7 @@
 import { Code, type ConnectError } from '@connectrpc/connect';
-import type { ReactNode } from 'react';
+import { type ReactNode, use } from 'react';
 import { Button } from 'react-aria-components';
+import { PageError } from '../api/connection.ts';
 import { localized, words } from '../format.ts';
 import { Icon, type IconName } from './icon.tsx';
 
@@ -70,21 +71,31 @@ const FAILURES: Readonly<Partial<Record<Code, string>>> = {
   [Code.FailedPrecondition]: 'The request was refused',
 };
 
-function reveal(element: HTMLElement | null): void {
+export function reveal(element: HTMLElement | null): void {
   element?.scrollIntoView({ block: 'nearest' });
 }
 
-export function Failure({ error, onDismiss }: { error: ConnectError | undefined; onDismiss?: () => void }): ReactNode {
+export interface Dismissable {
+  readonly onDismiss?: (() => void) | undefined;
+}
+
+export function Dismiss({ onDismiss }: Dismissable): ReactNode {
+  return (
+    onDismiss && (
+      <Button className="link" onPress={onDismiss}>
+        Dismiss
+      </Button>
+    )
+  );
+}
+
+export function Failure({ error, onDismiss }: Dismissable & { error: ConnectError | undefined }): ReactNode {
   if (error === undefined) return null;
   return (
     <div role="alert" ref={reveal}>
       <Notice tone="danger" title={FAILURES[error.code] ?? 'The request failed'}>
         <p>{localized(error.rawMessage)}</p>
-        {onDismiss && (
-          <Button className="link" onPress={onDismiss}>
-            Dismiss
-          </Button>
-        )}
+        <Dismiss onDismiss={onDismiss} />
       </Notice>
     </div>
   );
@@ -108,6 +119,8 @@ export function lookOf(state: string): Look {
 }
 
 export function StateBadge({ state }: { state: string }): ReactNode {
+  if (use(PageError) !== undefined && state !== 'Completed' && state !== 'Aborted')
+    return <Badge tone="neutral">Unknown</Badge>;
   return <Badge {...lookOf(state)}>{state === 'Abandoning' ? 'Aborting' : words(state)}</Badge>;
 }
 

@@ -1,5 +1,7 @@
+import type { ConnectError } from '@connectrpc/connect';
 import { type ReactNode, useEffect, useId, useRef } from 'react';
 import { Link } from 'react-aria-components';
+import { PageError } from '../api/connection.ts';
 import { Icon } from './icon.tsx';
 
 interface PageProps {
@@ -8,10 +10,12 @@ interface PageProps {
   readonly badges?: ReactNode;
   readonly subtitle?: ReactNode;
   readonly actions?: ReactNode;
+  /** The error of the stream that keeps the page current. */
+  readonly error?: ConnectError | undefined;
   readonly children: ReactNode;
 }
 
-export function Page({ title, parents, badges, subtitle, actions, children }: PageProps): ReactNode {
+export function Page({ title, parents, badges, subtitle, actions, error, children }: PageProps): ReactNode {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     document.title = `${title} · Ichor`;
@@ -19,7 +23,7 @@ export function Page({ title, parents, badges, subtitle, actions, children }: Pa
     heading.current?.focus({ preventScroll: true });
   }, [title]);
   return (
-    <>
+    <PageError value={error}>
       <div className="page-head">
         <div>
           {parents !== undefined && (
@@ -42,7 +46,7 @@ export function Page({ title, parents, badges, subtitle, actions, children }: Pa
         <div className="row">{actions}</div>
       </div>
       {children}
-    </>
+    </PageError>
   );
 }
 

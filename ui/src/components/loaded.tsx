@@ -1,13 +1,16 @@
 import type { ReactNode } from 'react';
+import { isUnanswered } from '../api/client.ts';
 import type { Remote } from '../api/hooks.ts';
 import { Failure, Notice } from './feedback.tsx';
 import { Icon } from './icon.tsx';
+import { NO_ANSWER, NoAnswerAdvice } from './no-answer.tsx';
 
 /** Renders remote data, or its loading, error or reconnecting state. */
 export function Loaded<T>({ remote, children }: { remote: Remote<T>; children: (data: T) => ReactNode }): ReactNode {
   const { data, error } = remote;
-  if (data === undefined && error !== undefined) return <Failure error={error} />;
-  if (data === undefined)
+  const isLost = error !== undefined && isUnanswered(error);
+  if (data === undefined && error !== undefined && !isLost) return <Failure error={error} />;
+  if (data === undefined && !isLost)
     return (
       <div className="card empty muted" role="status">
         <Icon name="spinner" />
@@ -17,13 +20,16 @@ export function Loaded<T>({ remote, children }: { remote: Remote<T>; children: (
   return (
     <>
       {error !== undefined && (
-        <div role="alert">
-          <Notice tone="warning" icon="spinner" title="Reconnecting">
-            <p>This page shows the last known state. ({error.rawMessage})</p>
+        <div role="alert" className="stale">
+          <Notice tone="warning" title={isLost ? NO_ANSWER : 'Reconnecting'}>
+            {isLost && <NoAnswerAdvice />}
+            <p>
+              This page {data !== undefined && 'shows the last known state, and '}keeps trying. ({error.rawMessage})
+            </p>
           </Notice>
         </div>
       )}
-      {children(data)}
+      {data !== undefined && children(data)}
     </>
   );
 }

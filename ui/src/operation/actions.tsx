@@ -9,6 +9,8 @@ import { Icon } from '../components/icon.tsx';
 import { download } from '../download.ts';
 import { abortEffect } from './abort-text.ts';
 
+const MAY_DELETE = 'The operation may still be deleted';
+
 export function AbortWarning({ operation: { abortWarning } }: { operation: Operation }): ReactNode {
   return (
     abortWarning !== '' && (
@@ -50,7 +52,13 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
   if (isUnstarted(operation)) {
     return (
       may('DeleteOperation') && (
-        <ConfirmButton label="Delete" variant="destructive" question="Delete this operation?" work={remove}>
+        <ConfirmButton
+          label="Delete"
+          variant="destructive"
+          question="Delete this operation?"
+          effect={MAY_DELETE}
+          work={remove}
+        >
           It has not started, so the cluster does not change.
         </ConfirmButton>
       )
@@ -68,7 +76,13 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
           Report (JSON)
         </ActionButton>
         {may('DeleteOperation') && (
-          <ConfirmButton label="Delete" variant="destructive" question="Delete this operation?" work={remove}>
+          <ConfirmButton
+            label="Delete"
+            variant="destructive"
+            question="Delete this operation?"
+            effect={MAY_DELETE}
+            work={remove}
+          >
             This removes the operation and its history. The cluster does not change.
             {operation.workloads.some(({ outcome }) => outcome !== 'Working') &&
               ' Ichor also stops checking its workloads.'}
@@ -79,13 +93,18 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
   }
   return state === 'Paused' || state === 'Stopped'
     ? may('ContinueOperation') && (
-        <ActionButton action={action} work={() => api.continueOperation(target)} variant="primary">
+        <ActionButton
+          action={action}
+          work={() => api.continueOperation(target)}
+          effect="The operation may still resume"
+          variant="primary"
+        >
           <Icon name="play" />
           Resume
         </ActionButton>
       )
     : may('PauseOperation') && (
-        <ActionButton action={action} work={() => api.pauseOperation(target)}>
+        <ActionButton action={action} work={() => api.pauseOperation(target)} effect="The operation may still pause">
           <Icon name="pause" />
           Pause
         </ActionButton>
@@ -101,6 +120,7 @@ function Abort({ operation }: { operation: Operation }): ReactNode {
       label="Abort"
       variant="destructive"
       question="Abort this rotation?"
+      effect="The rotation may still be aborted"
       details={<AbortWarning operation={operation} />}
       tooLate={abandonable && state !== 'Completed' ? undefined : passed}
       work={() => api.deleteOperation(refOf(operation))}

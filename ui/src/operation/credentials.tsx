@@ -5,8 +5,9 @@ import type { GetCredentialsResponse } from '../../../proto/generated/ichor/v1/s
 import { api, refOf } from '../api/client.ts';
 import { useAction } from '../api/hooks.ts';
 import type { May } from '../api/permissions.ts';
+import { Answer } from '../components/answer.tsx';
 import { ActionButton, ConfirmButton } from '../components/controls.tsx';
-import { Failure, Lines, MissingRight, Notice } from '../components/feedback.tsx';
+import { Lines, MissingRight, Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { download } from '../download.ts';
@@ -42,6 +43,11 @@ function Unreachable({ operation: { nodes, late } }: { operation: Operation }): 
   );
 }
 
+function nextStep(mayComplete: boolean, isLeftToAdmin: boolean): string {
+  if (mayComplete) return 'You have downloaded both files. Next, choose Complete hand-off';
+  return isLeftToAdmin ? 'Ask an administrator to download both files first' : 'Download both files first';
+}
+
 /**
  * The card for the hand-off to the new talosconfig and kubeconfig. A user who may download these files can continue
  * only after downloading both.
@@ -58,6 +64,8 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
   const stage = operation.stages.find(({ name }) => name === 'AwaitingCredentials');
   const handoff = operation.handoffComplete ? 'done' : stage?.state;
   const isLeftToAdmin = may('GetCredentials') === false;
+  const hasBoth = FILES.every((file) => saved.includes(file));
+  const isNext = hasBoth && may('AcknowledgeCredentials') === true;
   async function save(file: (typeof FILES)[number]): Promise<void> {
     // Earlier files may be dead: a hidden tab does not see a later rotation.
     const credentials = await api.getCredentials(target);
@@ -90,8 +98,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
         {stage?.state === 'current' && <Unreachable operation={operation} />}
         {steps.length > 0 && <Steps steps={steps} workloads={workloads} />}
         <p>
-          {handoff === 'current' &&
-            `${isLeftToAdmin ? 'Ask an administrator to download both files first' : 'Download both files first'}. The old ones will stop working. `}
+          {handoff === 'current' && `${nextStep(isNext, isLeftToAdmin)}. The old files will stop working. `}
           These files grant admin access, and the download is audited.
         </p>
         {handoff === 'current' && isLeftToAdmin && operation.credentialsUnsaved && (
@@ -100,7 +107,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
           </Notice>
         )}
         <div className={handoff === 'current' ? 'stack pinned' : 'stack'}>
-          <Failure error={action.error} onDismiss={action.clear} />
+          <Answer action={action} onDismiss={action.clear} />
           {action.error?.code === Code.Unavailable && (
             <UntilRecovered namespace={target.namespace} cluster={target.cluster} onRecovered={action.clear} />
           )}
@@ -121,7 +128,9 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
               <ConfirmButton
                 label="Complete hand-off"
                 variant="primary"
-                isDisabled={isLeftToAdmin ? operation.credentialsUnsaved : !FILES.every((file) => saved.includes(file))}
+                isDisabled={isLeftToAdmin ? operation.credentialsUnsaved : !hasBoth}
+                isNext={isNext}
+                effect="The hand-off may still complete"
                 question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
                 details={<Steps steps={steps} />}
                 work={() =>

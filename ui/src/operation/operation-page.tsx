@@ -5,8 +5,9 @@ import { AbortedSchema, type Operation } from '../../../proto/generated/ichor/v1
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
 import { type May, usePermissions } from '../api/permissions.ts';
+import { Answer } from '../components/answer.tsx';
 import { Instructions, Remedies } from '../components/command.tsx';
-import { Failure, type Look, lookOf, Notice, StateBadge, Status } from '../components/feedback.tsx';
+import { type Look, lookOf, Notice, StateBadge, Status } from '../components/feedback.tsx';
 import { Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { dateTime, localized, reasonTitle, span } from '../format.ts';
@@ -48,6 +49,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   return (
     <Page
       title={target.name}
+      error={error}
       parents={[
         { title: 'Clusters', href: '/' },
         { title: target.cluster, href: clusterPath(target) },
@@ -63,9 +65,9 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
       subtitle={abort ? `Aborted ${dateTime(abort.time)}` : data && subtitleOf(data)}
       actions={data && <Actions operation={data} action={action} may={may} />}
     >
-      <Failure error={action.error} onDismiss={clear} />
+      <Answer action={action} onDismiss={clear} />
       {error?.code === Code.NotFound ? (
-        <Removed target={target} abort={abort} wasSeen={seen === target} />
+        <Removed target={target} abort={abort} wasSeen={seen === target} may={may} />
       ) : (
         <Loaded remote={remote}>
           {(operation) => (

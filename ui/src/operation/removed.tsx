@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import type { Aborted } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import type { OperationRef } from '../api/client.ts';
+import type { May } from '../api/permissions.ts';
 import { Notice, Prose, Status } from '../components/feedback.tsx';
 import { Card, Empty } from '../components/layout.tsx';
 import { clusterPath } from '../routes.ts';
@@ -15,10 +16,11 @@ interface RemovedProps {
   readonly abort: Aborted | undefined;
   /** Whether this page has shown the operation. */
   readonly wasSeen: boolean;
+  readonly may: May;
 }
 
 /** The page of an operation that is not in the store. */
-export function Removed({ target, abort, wasSeen }: RemovedProps): ReactNode {
+export function Removed({ target, abort, wasSeen, may }: RemovedProps): ReactNode {
   const link = <Link href={clusterPath(target)}>Go to the cluster</Link>;
   if (abort === undefined)
     return <Empty title={wasSeen ? 'The operation was deleted' : 'This operation does not exist'}>{link}</Empty>;
@@ -47,7 +49,16 @@ export function Removed({ target, abort, wasSeen }: RemovedProps): ReactNode {
       )}
       {leaked.length > 0 && (
         <Notice tone="danger" title="The leaked secrets still work">
-          <p>Start another rotation to replace them: {targetList({ targets: leaked })}.</p>
+          <p>
+            {may('CreateOperation') ? (
+              <Link href={clusterPath(target)} routerOptions={{ leaked }}>
+                Start another rotation
+              </Link>
+            ) : (
+              'Start another rotation'
+            )}{' '}
+            to replace them: {targetList({ targets: leaked })}.
+          </p>
         </Notice>
       )}
       {nextSteps.length > 0 && (

@@ -38,6 +38,7 @@ export function Approval({ target, approval }: { target: ClusterRef; approval: P
           label="Approve"
           variant="primary"
           question={`Approve key revision ${revision}?`}
+          effect="The revision may still be approved"
           work={() => api.approveKeyRevision({ ...target, name, revision }).then(() => setApproved(revision))}
         >
           The cluster will start to encrypt with this key. The Standby must be prepared, or it cannot read the new data.

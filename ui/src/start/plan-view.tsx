@@ -25,6 +25,7 @@ export function PlanView({ plan, targets }: { plan: Plan; targets: readonly stri
         <Notice tone="danger" title="The rotation cannot start">
           <p>{localized(plan.blocker)}</p>
           <Instructions text={plan.advice} />
+          <p>Once that is fixed, choose Check again. To change the rotation, choose Back.</p>
         </Notice>
         {warningList}
       </>

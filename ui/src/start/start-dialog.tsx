@@ -7,17 +7,20 @@ import {
   Heading,
   Input,
   Label,
+  Link,
   Modal,
   TextField,
 } from 'react-aria-components';
 import { DEFAULT_CA_TARGETS } from '../../../api/v1alpha1/targets.ts';
+import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
 import { type Action, useAction } from '../api/hooks.ts';
-import { ActionButton, Checkbox } from '../components/controls.tsx';
-import { Failure, Notice } from '../components/feedback.tsx';
+import { Answer, isInDoubt } from '../components/answer.tsx';
+import { ActionButton, Checkbox, useCallDialog } from '../components/controls.tsx';
+import { Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
-import { navigate, operationPath } from '../routes.ts';
+import { navigate, operationPath, useArrival } from '../routes.ts';
 import { SECRETS, targetList } from '../targets.ts';
 import { PlanView } from './plan-view.tsx';
 import { useRestartChoice } from './restart-choice.tsx';
@@ -35,47 +38,84 @@ interface Reviewed {
     skipWorkloads: string[];
   };
   readonly response: PlanOperationResponse;
+  /** The operation that was unfinished at the time. */
+  readonly ahead: string | undefined;
 }
 
 interface StartProps {
   readonly target: ClusterRef;
-  /** Offer only a rotation of leaked secrets, the one kind that may start while another operation is unfinished. */
-  readonly isLeakOnly?: boolean;
+  readonly cluster: Cluster;
 }
 
-export function StartButton({ target, isLeakOnly = false }: StartProps): ReactNode {
+export function StartButton({ target, cluster }: StartProps): ReactNode {
   const starting = useAction();
+  const [asked, setAsked] = useState(useArrival()?.leaked);
+  const dialog = useCallDialog(starting, asked !== undefined);
+  // The plan outlasts the dialog, which the user may close while the request to start has no answer.
+  const [reviewed, setReviewed] = useState<Reviewed>();
+  const active = cluster.activeOperation?.name;
+  const found = cluster.findings.flatMap(({ kind, targets }) => (kind === 'Exposed' ? targets : []));
+  // During an operation, the button is for a new leak.
+  const exposed = ALL.filter((name) => active === undefined && (asked ?? found).includes(name));
+  function onOpenChange(opens: boolean): void {
+    if (opens && !starting.isPending) {
+      setAsked(undefined);
+      setReviewed(undefined);
+    }
+    dialog.onOpenChange(opens);
+  }
   return (
-    <DialogTrigger onOpenChange={starting.clear}>
-      <Button className={isLeakOnly ? 'button' : 'button primary'}>
-        <Icon name={isLeakOnly ? 'warning' : 'rotate'} />
-        {isLeakOnly ? 'Respond to a leak' : 'Rotate'}
+    <DialogTrigger isOpen={dialog.isOpen} onOpenChange={onOpenChange}>
+      <Button className={active ? 'button' : 'button primary'}>
+        {starting.isLate ? <Icon name="spinner" /> : <Icon name={active ? 'warning' : 'rotate'} />}
+        {active ? 'Respond to a leak' : 'Rotate'}
       </Button>
-      <Modal className="modal" isKeyboardDismissDisabled={starting.isPending}>
+      <Modal className="modal">
         <Dialog className="stack">
-          <Steps target={target} isLeakOnly={isLeakOnly} starting={starting} />
+          <Steps {...{ target, active, exposed, starting, reviewed }} onReviewed={setReviewed} />
         </Dialog>
       </Modal>
     </DialogTrigger>
   );
 }
 
-function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starting: Action }): ReactNode {
-  const [compromised, setCompromised] = useState(isLeakOnly);
+interface StepsProps {
+  readonly target: ClusterRef;
+  /** The unfinished operation. Beside one, only a rotation of leaked secrets may start. */
+  readonly active: string | undefined;
+  /** The leaked secrets that are still in use. */
+  readonly exposed: string[];
+  readonly starting: Action;
+  readonly reviewed: Reviewed | undefined;
+  readonly onReviewed: (reviewed: Reviewed | undefined) => void;
+}
+
+function Steps({ target, active, exposed, starting, reviewed, onReviewed }: StepsProps): ReactNode {
+  const isLeakOnly = active !== undefined;
+  const afterLeak = exposed.length > 0 ? exposed : ALL;
+  const [compromised, setCompromised] = useState(isLeakOnly || exposed.length > 0);
   // A leak has its own choices, so that the others return when its box is unticked.
   const usual = useState<string[]>([...DEFAULT_CA_TARGETS]);
-  const leaked = useState<string[]>(ALL);
+  const leaked = useState<string[]>(afterLeak);
   const [targets, setTargets] = compromised ? leaked : usual;
   const [restartPolicy, restartBoxes] = useRestartChoice(compromised);
   const [sparesReboots, setSparesReboots] = useState(false);
   const [skipped, setSkipped] = useState('');
   const [sourceSecret, setSourceSecret] = useState('');
-  const [reviewed, setReviewed] = useState<Reviewed>();
   const action = useAction();
+  // A plan that arrived after Cancel would replace the form that the user has opened since.
+  const planning = useRef<AbortController>(undefined);
+  useEffect(() => () => planning.current?.abort(), []);
   const hasAll = targets.length === ALL.length;
   const affectsPods = targets.some((name) => name === 'kubernetes' || name === 'service-account');
-  async function plan(): Promise<void> {
-    const request = {
+  async function plan(request: Reviewed['request']): Promise<void> {
+    planning.current = new AbortController();
+    const response = await api.planOperation(request, { signal: planning.current.signal });
+    starting.clear();
+    onReviewed({ request, response, ahead: active });
+  }
+  function review(): Promise<void> {
+    return plan({
       ...target,
       targets,
       compromised,
@@ -83,25 +123,40 @@ function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starti
       restartPolicy: affectsPods ? restartPolicy : '',
       reboots: targets.includes('etcd') && sparesReboots ? 'Needed' : '',
       skipWorkloads: affectsPods ? skipped.split(/[\s,]+/).filter(Boolean) : [],
-    };
-    setReviewed({ request, response: await api.planOperation(request) });
+    });
   }
   function back(): void {
     starting.clear();
-    setReviewed(undefined);
+    action.clear();
+    onReviewed(undefined);
   }
-  if (reviewed !== undefined) return <Review {...reviewed} action={starting} onBack={back} />;
+  if (reviewed !== undefined)
+    return (
+      <Review
+        {...reviewed}
+        active={active}
+        action={starting}
+        checking={action}
+        onCheck={() => plan(reviewed.request)}
+        onBack={back}
+      />
+    );
   return (
     <>
       <Heading slot="title">Rotate {target.cluster}</Heading>
+      {exposed.length > 0 && (
+        <Notice tone="danger" title="Leaked secrets are in use">
+          <p>{targetList({ targets: exposed })}</p>
+        </Notice>
+      )}
       <Checkbox
         title="After a leak"
-        description="Selects all nine secrets, invalidates old tokens and restarts workloads. Of the old secrets, Ichor keeps only the keys that open earlier backups."
+        description={`Selects ${exposed.length > 0 ? 'the secrets that are still exposed' : 'all nine secrets'}, invalidates old tokens and restarts workloads. Of the old secrets, Ichor keeps only the keys that open earlier backups.`}
         isSelected={compromised}
         isReadOnly={isLeakOnly && compromised}
         onChange={(isSelected) => {
           setCompromised(isSelected);
-          leaked[1](ALL);
+          leaked[1](afterLeak);
         }}
       />
       <CheckboxGroup aria-label="Targets" className="targets" value={targets} onChange={setTargets}>
@@ -115,7 +170,7 @@ function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starti
           <Input placeholder="Ichor generates the new secrets" />
         </TextField>
       )}
-      {compromised && !hasAll && (
+      {compromised && !afterLeak.every((name) => targets.includes(name)) && (
         <Notice tone="warning" title="Some secrets are not selected">
           <p>A leaked secret that stays in place may give access to the new ones.</p>
         </Notice>
@@ -138,7 +193,7 @@ function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starti
         </>
       )}
       <div className="stack modal-foot pinned">
-        <Failure error={action.error} />
+        <Answer action={action} />
         <div className="row end">
           <Button className="button" onPress={() => setTargets(hasAll ? [] : ALL)}>
             {hasAll ? 'Select none' : 'Select all'}
@@ -146,7 +201,7 @@ function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starti
           <Button slot="close" className="button">
             Cancel
           </Button>
-          <ActionButton action={action} work={plan} variant="primary" isDisabled={targets.length === 0}>
+          <ActionButton action={action} work={review} variant="primary" isDisabled={targets.length === 0}>
             Review plan
           </ActionButton>
         </div>
@@ -155,18 +210,27 @@ function Steps({ target, isLeakOnly, starting }: Required<StartProps> & { starti
   );
 }
 
-function Review({ request, response, action, onBack }: Reviewed & { action: Action; onBack: () => void }): ReactNode {
+interface ReviewProps extends Reviewed, Pick<StepsProps, 'active'> {
+  readonly action: Action;
+  readonly checking: Action;
+  readonly onCheck: () => Promise<void>;
+  readonly onBack: () => void;
+}
+
+function Review({ request, response, ahead, active, action, checking, onCheck, onBack }: ReviewProps): ReactNode {
+  const isBlocked = response.plan?.blocker !== '';
   const clusterName = response.plan?.clusterName;
   const top = useRef<HTMLDivElement>(null);
   // The focus goes to the top of the plan, so that a second Enter cannot start the rotation.
-  useEffect(() => top.current?.focus(), []);
+  useEffect(() => response && top.current?.focus(), [response]);
   async function start(): Promise<void> {
+    const { pathname } = location;
     const { operation } = await api.createOperation({
       ...request,
       approvedNodes: response.plan?.approvedNodes ?? [],
       sourceFingerprint: response.plan?.source?.fingerprint ?? '',
     });
-    if (operation !== undefined) navigate(operationPath(operation));
+    if (operation !== undefined && location.pathname === pathname) navigate(operationPath(operation));
   }
   return (
     <>
@@ -188,12 +252,34 @@ function Review({ request, response, action, onBack }: Reviewed & { action: Acti
       </div>
       {response.plan && <PlanView plan={response.plan} targets={response.targets} />}
       <div className="stack modal-foot pinned">
-        <Failure error={action.error} />
+        <Answer action={checking.isPending || checking.error ? checking : action} />
+        {active !== undefined && active !== ahead && (action.isLate || action.error !== undefined) && (
+          <p role="status">
+            An operation has started: <Link href={operationPath({ ...request, name: active })}>{active}</Link>
+          </p>
+        )}
         <div className="row end">
-          <Button className="button" onPress={onBack} isDisabled={action.isPending}>
-            Back
-          </Button>
-          <ActionButton action={action} work={start} variant="primary" isDisabled={response.plan?.blocker !== ''}>
+          {isInDoubt(action) || checking.isLate ? (
+            <Button slot="close" className="button">
+              Close
+            </Button>
+          ) : (
+            <Button className="button" onPress={onBack} isDisabled={action.isPending || checking.isPending}>
+              Back
+            </Button>
+          )}
+          {(isBlocked || (action.error !== undefined && !isInDoubt(action))) && (
+            <ActionButton action={checking} work={onCheck} variant={isBlocked ? 'primary' : 'plain'}>
+              Check again
+            </ActionButton>
+          )}
+          <ActionButton
+            action={action}
+            work={start}
+            effect="The rotation may still start"
+            variant={isBlocked ? 'plain' : 'primary'}
+            isDisabled={isBlocked || checking.isPending}
+          >
             Start rotation
           </ActionButton>
         </div>
