@@ -261,6 +261,20 @@ describeReal("the server's API for operations", { loopback: true }, () => {
     expect(error.findDetails(PointOfNoReturnSchema)).toMatchObject([{ stage: 'Dropping' }]);
   });
 
+  it("drops an operation's finding and advice from the cluster as soon as the operation is gone", async () => {
+    const read = async () => (await api.getCluster({ cluster })).cluster;
+    const named = expect.objectContaining({ operation: 'gone' });
+    {
+      await using _operation = await storeOperation('gone', 'Accepting');
+      await expect.poll(async () => (await read()).findings, PATIENT).toContainEqual(named);
+    }
+
+    const { findings, next } = await read();
+
+    expect(findings).not.toContainEqual(named);
+    expect(next).toBeUndefined();
+  });
+
   it('refuses to hand out new credentials before the nodes trust them', async () => {
     await using _operation = await storeOperation('early', 'Accepting');
 
