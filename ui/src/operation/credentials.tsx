@@ -44,7 +44,7 @@ function Unreachable({ operation: { nodes, late } }: { operation: Operation }): 
 }
 
 function nextStep(mayComplete: boolean, isLeftToAdmin: boolean): string {
-  if (mayComplete) return 'You have downloaded both files. Next, choose Complete hand-off';
+  if (mayComplete) return 'You have downloaded both files. Take any steps above, then choose Complete hand-off';
   return isLeftToAdmin ? 'Ask an administrator to download both files first' : 'Download both files first';
 }
 
