@@ -8,6 +8,7 @@ import { translateErrors } from './errors.ts';
 import { createIntake } from './intake.ts';
 import { MAX_BODY_BYTES } from './limits.ts';
 import { type ListenAddress, type Listener, listen, type RequestHandler } from './listener.ts';
+import { answerResent } from './resent.ts';
 import { createService, type ServiceOptions } from './service.ts';
 
 export interface ServerOptions extends ServiceOptions {
@@ -39,7 +40,7 @@ export async function startServer(options: ServerOptions): Promise<Listener> {
     contextValues: (request) =>
       createContextValues().set(AUTHENTICATE, accepted.get(request) ?? AUTHENTICATE.defaultValue),
     requestGate: async (context) => void (await identify(context)),
-    interceptors: [translateErrors(log, options.fleet.kind === 'kubernetes')],
+    interceptors: [translateErrors(log, options.fleet.kind === 'kubernetes'), answerResent()],
     readMaxBytes: MAX_BODY_BYTES,
     // Reject unknown fields, so that a misspelled `caTargets` does not start a rotation of the default targets.
     jsonOptions: { ignoreUnknownFields: false },

@@ -89,10 +89,16 @@ describeReal('the hand-off in Chromium', { programs: ['chromium'] }, () => {
     await using site = await aSite({ workers: 0 });
     const { tab } = site;
     const { page } = tab;
-    await page.route('**/CreateOperation', (route) => route.fetch({ timeout: 0 }).then(() => route.abort()));
+    const statuses: number[] = [];
+    await page.route('**/CreateOperation', async (route) => {
+      // Chromium resends a request whose connection is dropped. Here, neither response arrives.
+      for (const _ of ['original', 'copy']) statuses.push((await route.fetch({ timeout: 0 })).status());
+      await route.abort();
+    });
     await page.getByRole('link', { name: 'lab', exact: true }).click();
     for (const button of ['Rotate', 'Review plan', 'Start rotation']) await tab.press(button);
     await page.getByRole('alert').getByText('The rotation may still start', { exact: true }).waitFor();
+    expect(statuses).toEqual([200, 200]);
     const started = page.getByRole('dialog').getByRole('link');
     await started.waitFor();
     await tab.inspect('start-dropped');

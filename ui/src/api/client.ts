@@ -17,9 +17,15 @@ const withToken: Interceptor = (next) => (request) => {
   return next(request);
 };
 
+/** Lets the server recognise a request that the browser has resent by itself. */
+const withId: Interceptor = (next) => (request) => {
+  request.header.set('Ichor-Request', crypto.getRandomValues(new Uint32Array(4)).join('-'));
+  return next(request);
+};
+
 export const api: Client<typeof RotationService> = createClient(
   RotationService,
-  createConnectTransport({ baseUrl: location.origin, useBinaryFormat: true, interceptors: [withToken] }),
+  createConnectTransport({ baseUrl: location.origin, useBinaryFormat: true, interceptors: [withToken, withId] }),
 );
 
 /** Whether the server refused the request itself, so that sending it again is pointless. */

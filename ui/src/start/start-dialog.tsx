@@ -218,6 +218,8 @@ interface ReviewProps extends Reviewed, Pick<StepsProps, 'active'> {
 }
 
 function Review({ request, response, ahead, active, action, checking, onCheck, onBack }: ReviewProps): ReactNode {
+  // Even a refusal may follow a start, if the browser has resent the request to another replica.
+  const hasStarted = active !== undefined && active !== ahead && (action.isLate || action.error !== undefined);
   const isBlocked = response.plan?.blocker !== '';
   const clusterName = response.plan?.clusterName;
   const top = useRef<HTMLDivElement>(null);
@@ -253,7 +255,7 @@ function Review({ request, response, ahead, active, action, checking, onCheck, o
       {response.plan && <PlanView plan={response.plan} targets={response.targets} />}
       <div className="stack modal-foot pinned">
         <Answer action={checking.isPending || checking.error ? checking : action} />
-        {active !== undefined && active !== ahead && (action.isLate || action.error !== undefined) && (
+        {hasStarted && (
           <p role="status">
             An operation has started: <Link href={operationPath({ ...request, name: active })}>{active}</Link>
           </p>
@@ -277,7 +279,7 @@ function Review({ request, response, ahead, active, action, checking, onCheck, o
             action={action}
             work={start}
             effect="The rotation may still start"
-            variant={isBlocked ? 'plain' : 'primary'}
+            variant={isBlocked || hasStarted ? 'plain' : 'primary'}
             isDisabled={isBlocked || checking.isPending}
           >
             Start rotation

@@ -1,0 +1,29 @@
+import { expect, it, vi } from 'vitest';
+import { answerResent } from './resent.ts';
+
+function aRequest(headers: object = {}, name = 'CreateOperation') {
+  return { method: { name }, header: new Headers({ Authorization: 'Bearer a', 'Ichor-Request': '1', ...headers }) };
+}
+
+it('gives a resent change the response to the original', async () => {
+  const call = answerResent()(vi.fn().mockResolvedValueOnce('started').mockRejectedValue(new Error('in progress')));
+
+  expect(await Promise.all([call(aRequest()), call(aRequest())])).toEqual(['started', 'started']);
+});
+
+it('runs the copy if the original has failed', async () => {
+  const call = answerResent()(vi.fn().mockRejectedValueOnce(new Error('cancelled')).mockResolvedValue('started'));
+
+  await expect(call(aRequest())).rejects.toThrow('cancelled');
+  expect(await call(aRequest())).toBe('started');
+});
+
+it.each([
+  ['another request', aRequest(), aRequest({ 'Ichor-Request': '2' })],
+  ['another user', aRequest(), aRequest({ Authorization: 'Bearer b' })],
+  ['a download of credentials', aRequest({}, 'GetCredentials'), aRequest({}, 'GetCredentials')],
+])('repeats no response for %s', async (_, first, second) => {
+  const call = answerResent()(vi.fn().mockResolvedValueOnce('first').mockResolvedValue('second'));
+
+  expect([await call(first), await call(second)]).toEqual(['first', 'second']);
+});
