@@ -4,12 +4,13 @@
  * - `database`: a log that grows while the containers run, in a subdirectory, beside an empty lock file.
  * - `file`: one file that a container wrote just after its first start, such as Traefik's certificates.
  * - `init-file`: a file that the init container wrote, and would write again for a new pod.
+ * - `cached`: one file in a subdirectory named `cache`, as kubectl writes beside its config.
  * - `placeholders`: an empty file, a directory, a socket and a symbolic link, all made by the running containers.
  * - `nothing`: no entry.
  * - `unlistable`: a database whose listing fails as a whole.
  * - `unreadable`: a database whose subdirectory is listed with an error, in place of its files.
  */
-export type Contents = 'database' | 'file' | 'init-file' | 'placeholders' | 'nothing' | 'unlistable' | 'unreadable';
+export type Contents = 'database' | 'file' | 'init-file' | 'cached' | 'placeholders' | 'nothing' | 'unlistable' | 'unreadable';
 
 /** An emptyDir that a pod's first container mounts. */
 export interface EmptyDir {
@@ -25,6 +26,8 @@ export interface EmptyDir {
 export interface Writing {
   /** When the kubelet created the volumes, and any init container started. */
   readonly createdAt: number;
+  /** When the init container last ran again, as it does after a power cut. */
+  readonly refilledAt?: number | undefined;
   /** When the other containers first started. Undefined until they have. */
   readonly startedAt: number | undefined;
   /** When they last ran. */
@@ -59,7 +62,7 @@ export function hasWritten({ startedAt = Number.POSITIVE_INFINITY, ranAt }: Writ
 
 /** A volume and everything in it, in the lexical order of Talos's walk. */
 export function entriesOf({ holds }: EmptyDir, writing: Writing): Entry[] {
-  const { createdAt, startedAt = createdAt, ranAt } = writing;
+  const { createdAt, refilledAt = createdAt, startedAt = createdAt, ranAt } = writing;
   const firstAt = startedAt + FIRST_WRITE_MS;
   const entry = (name: string, type: Entry['type'], size: number, modifiedAt = firstAt): Entry => ({
     name,
@@ -68,9 +71,10 @@ export function entriesOf({ holds }: EmptyDir, writing: Writing): Entry[] {
     modifiedAt,
   });
   const directory = (name: string, at?: number): Entry => entry(name, 'directory', DIRECTORY_BYTES, at);
-  if (holds === 'init-file') return [directory('.', createdAt), entry('config.yaml', 'file', 512, createdAt)];
+  if (holds === 'init-file') return [directory('.', createdAt), entry('config.yaml', 'file', 512, refilledAt)];
   if (holds === 'nothing' || !hasWritten(writing)) return [directory('.', createdAt)];
   if (holds === 'file') return [directory('.'), entry('acme.json', 'file', 3_500)];
+  if (holds === 'cached') return [directory('.'), directory('cache'), entry('cache/groups.json', 'file', 900)];
   const first = [directory('.'), entry('lock', 'file', 0)];
   if (holds === 'placeholders')
     return [...first, entry('program', 'symlink', 12), directory('queue'), entry('server.sock', 'socket', 0)];

@@ -29,7 +29,22 @@ export function withDatabases(scenario: Scenario): Scenario {
     const kind = weighted(random, { db: 3, other: 5, cache: 1, none: 2 });
     return { ...app, sidecars, ...(kind === 'other' ? drawVolumes(random, app) : { emptyDir: kind }) };
   }
-  return { ...scenario, apps: scenario.apps.map(changed) };
+  const inits = createRandom(scenario.seed, 'init containers');
+  return { ...scenario, apps: scenario.apps.map(changed).map((app) => withInitContainer(inits, app)) };
+}
+
+/** Gives half of the applications with an emptyDir an init container, which may have run twice or copied the token and CA. */
+function withInitContainer(random: Random, app: AppSpec): AppSpec {
+  if ((app.emptyDir ?? app.emptyDirs) === undefined || random.chance(0.5)) return app;
+  const [first, ...others] = app.containers;
+  const copying = first.map((client) => ({ ...client, usesCopy: true, token: 'never', ca: 'never' }) as const);
+  return {
+    ...app,
+    initSeconds: app.initSeconds ?? 2,
+    initMountsAll: random.chance(0.5) || undefined,
+    hadPowerCut: random.chance(0.5) || undefined,
+    containers: random.chance(0.4) ? [copying, ...others] : app.containers,
+  };
 }
 
 function drawVolumes(random: Random, { initSeconds }: AppSpec): Partial<AppSpec> {

@@ -1,5 +1,6 @@
 import { type Finding, run } from './run.ts';
 import type { Scenario } from './scenario.ts';
+import type { AppSpec } from './world/model.ts';
 
 const TRAITS = [
   'budget',
@@ -13,6 +14,8 @@ const TRAITS = [
   'graceSeconds',
   'heldSeconds',
   'initSeconds',
+  'initMountsAll',
+  'hadPowerCut',
   'detachSeconds',
   'webhook',
   'priority',
@@ -22,6 +25,12 @@ const TRAITS = [
   'claim',
   'mountsRootCa',
 ] as const;
+
+/** A workload whose standbys are unready needs its strategy, and a copy needs the init container that makes it. */
+function isNeeded({ readiness, containers }: AppSpec, trait: string): boolean {
+  if (trait === 'initSeconds') return containers.flat().some(({ usesCopy }) => usesCopy);
+  return trait === 'strategy' && readiness === 'leader';
+}
 
 function* simpler(scenario: Scenario): Generator<Scenario> {
   const { apps } = scenario;
@@ -33,10 +42,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
     if (scenario[key]) yield { ...scenario, [key]: undefined };
   for (const [index, app] of apps.entries()) {
     const changes = [
-      // A workload whose standbys are unready needs its strategy.
-      ...TRAITS.filter((key) => app[key] && (key !== 'strategy' || app.readiness !== 'leader')).map((key) => ({
-        [key]: undefined,
-      })),
+      ...TRAITS.filter((key) => app[key] && !isNeeded(app, key)).map((key) => ({ [key]: undefined })),
       ...(app.containers.length > 1 ? app.containers.map((each) => ({ containers: [each], sidecars: undefined })) : []),
     ];
     for (const change of changes) yield { ...scenario, apps: apps.with(index, { ...app, ...change }) };

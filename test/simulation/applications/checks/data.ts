@@ -16,14 +16,13 @@ const isGivenUp = (pod: Pod): boolean =>
 
 /**
  * The emptyDirs in which a pod has really written data, less those that the manual says Ichor does not protect: in
- * memory, scratch, beside a writable claim, or in interchangeable pods unless the name says that it is a database.
+ * memory, scratch, and unless the name says that it is a database, beside a writable claim or in interchangeable pods.
  */
 export function protectedDataOf(scene: Pick<Scene, 'world'>, pod: Pod): string[] {
   const { spec } = pod.app;
-  if (spec.claim === 'writable') return [];
   return dataOf(scene, pod)
     .filter(({ name, mountPath, medium }) => !medium && !isScratch(name, mountPath))
-    .filter(({ name }) => isDatabaseName(name) || !isInterchangeable(spec))
+    .filter(({ name }) => isDatabaseName(name) || !(isInterchangeable(spec) || spec.claim === 'writable'))
     .map(({ name }) => name);
 }
 

@@ -14,10 +14,10 @@ export function emptyDirsOf({ emptyDir, emptyDirs = [] }: AppSpec): readonly Emp
   return emptyDir ? [{ name: emptyDir, holds: emptyDir === 'db' ? 'database' : 'nothing' }, ...emptyDirs] : emptyDirs;
 }
 
-function writingOf({ world }: Pick<Site, 'world'>, { initAt, startedAt, run, readyChangedAt }: Pod): Writing {
+function writingOf({ world }: Pick<Site, 'world'>, { initAt, rerun, startedAt, run, readyChangedAt }: Pod): Writing {
   const crashedAt = run?.restartsAt === undefined ? undefined : run.crash?.at;
   const ranAt = run ? (crashedAt ?? world.clock.now()) : readyChangedAt;
-  return { createdAt: Math.min(initAt ?? Infinity, startedAt ?? Infinity), startedAt, ranAt };
+  return { createdAt: Math.min(initAt ?? Infinity, startedAt ?? Infinity), refilledAt: rerun?.at, startedAt, ranAt };
 }
 
 /** The emptyDirs in which a pod's containers have written something that a new pod would lack. */

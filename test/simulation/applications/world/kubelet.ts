@@ -69,7 +69,10 @@ function terminate(site: Site, pod: Pod, machine: SimMachine | undefined, now: n
 function strand(site: Site, pod: Pod, { node }: SimMachine, now: number): void {
   for (const client of pod.run?.clients ?? []) disconnect(client);
   if (node.ready === 'True') return;
-  if (pod.run) stopContainers(site, pod, 'power loss');
+  if (pod.run) {
+    stopContainers(site, pod, 'power loss');
+    pod.rerun = { count: (pod.rerun?.count ?? 0) + 1 };
+  }
   pod.strandedAt ??= now;
   if (now - pod.strandedAt >= TOLERATION_MS && pod.app.spec.kind !== 'DaemonSet') deletePod(site, pod, 'power loss');
 }
@@ -122,7 +125,8 @@ function isPrepared(site: Site, pod: Pod, machine: SimMachine, now: number): boo
   pod.admittedAt ??= now;
   if (!attachVolume(pod)) return false;
   pod.initAt ??= now;
-  return now - pod.initAt >= (pod.app.spec.initSeconds ?? 0) * 1_000;
+  if (pod.rerun) pod.rerun.at ??= now;
+  return now - (pod.rerun?.at ?? pod.initAt) >= (pod.app.spec.initSeconds ?? 0) * 1_000;
 }
 
 function runContainers(site: Site, pod: Pod, machine: SimMachine, run: Run): void {
@@ -176,9 +180,13 @@ function tokenFor({ uid }: Pod, signer: string | undefined, issuedAt: number): T
 export function start(site: Site, pod: Pod, machine: SimMachine, startedAt: number): void {
   const server = upstreamOf(site, machine);
   if (server === undefined) return;
-  const files = {
+  const copy = {
     token: tokenFor(pod, server.plane?.apiServer.tokenKeys?.issuer, startedAt),
     ca: site.world.kubernetes.rootCas.get(NAMESPACE) ?? '',
+  };
+  const files = {
+    ...copy,
+    copy,
     syncedAt: startedAt,
     annotations: pod.annotations,
     kubelet: machine.kubelet.tokens?.instance,
@@ -186,6 +194,7 @@ export function start(site: Site, pod: Pod, machine: SimMachine, startedAt: numb
   const clients = startClients(site, pod.app, files, startedAt);
   pod.run = { startedAt, boot: machine.boot, files, clients, isWarm: false };
   if (pod.startedAt !== undefined) pod.restarts += 1;
+  if (pod.rerun) pod.rerun.endedAt = startedAt;
   pod.startedAt ??= startedAt;
   pod.strandedAt = undefined;
   causeDemand(site, pod);

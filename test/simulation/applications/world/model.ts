@@ -17,6 +17,8 @@ export interface ClientSpec {
   readonly every: number;
   readonly token: Reread;
   readonly ca: Reread;
+  /** Whether it reads a copy of both files that the init container made. It needs `initSeconds`, and never rereads. */
+  readonly usesCopy?: boolean;
   /** Whether only the pod that leads runs it. */
   readonly leads?: boolean;
   /** When its work is done, in seconds from the end of the applications' history. It then stops for good. */
@@ -32,6 +34,10 @@ export interface AppSpec {
   readonly startSeconds: number;
   /** How much of that an init container takes. */
   readonly initSeconds?: number;
+  /** Whether the init container mounts every emptyDir, and not only those that it fills. */
+  readonly initMountsAll?: boolean;
+  /** Whether its first pods survived a power cut some hours ago, after which their init container ran again. */
+  readonly hadPowerCut?: boolean;
   /**
    * Gives each slot, or a Deployment's only pod, a ReadWriteOnce volume that any node can attach. It leaves a node this
    * long after its pod, and only while that node is up.
@@ -108,6 +114,8 @@ export interface Token {
 export interface Files {
   token: Token;
   ca: string;
+  /** Both, as they were when the init container last ran. */
+  readonly copy: { readonly token: Token; readonly ca: string };
   syncedAt: number;
   /** The pod's annotations at that sync. The kubelet syncs a pod as soon as it sees a change. */
   annotations: Pod['annotations'];
@@ -180,6 +188,8 @@ export interface Pod {
   admittedAt?: number;
   /** When its init container started. */
   initAt?: number;
+  /** Set after a power cut: how often the init container has had to run again, and when it last started and ended. */
+  rerun?: { readonly count: number; at?: number; endedAt?: number };
   /** When its kubelet first started its other containers. Until then its phase is Pending. */
   startedAt?: number;
   run?: Run;

@@ -81,7 +81,7 @@ function podSpecOf(app: App) {
     ...(claim ? [{ name: claimVolume(app), mountPath: '/claim', readOnly: claim === 'read-only' }] : []),
     ...(mountsRootCa ? [{ name: ROOT_CA_VOLUME, mountPath: '/etc/root-ca' }] : []),
   ];
-  const written = mountsOf(emptyDirs.filter(({ holds }) => holds === 'init-file'));
+  const written = mountsOf(emptyDirs.filter(({ holds }) => holds === 'init-file' || app.spec.initMountsAll));
   const share = requesting(memoryOf(app.spec) / containers.length);
   const apart = [{ labelSelector: selectorOf(app), topologyKey: HOSTNAME }];
   const [ordinary, sidecars] = byKind(app, (index) => ({
@@ -177,6 +177,8 @@ function podStatus(pod: Pod) {
     conditions: [
       { type: 'Ready', ...ready },
       { type: 'ContainersReady', ...ready },
+      // As on real Talos, it keeps its first time when the init container runs again.
+      ...(startedAt ? [{ type: 'Initialized', status: 'True', lastTransitionTime: toTime(startedAt) }] : []),
       { type: 'PodScheduled', status: 'True', lastTransitionTime: toTime(admittedAt ?? pod.createdAt) },
       ...(pod.isPreempted ? [{ ...PREEMPTED, lastTransitionTime: toTime(pod.deletedAt) }] : []),
     ],
@@ -202,13 +204,13 @@ function containerStatus(pod: Pod, index: number) {
 }
 
 /** Until the pod's volume is mounted, an init container waits like the others. */
-function initStatus({ initAt, startedAt, app }: Pod) {
-  const status = { name: 'init', ready: startedAt !== undefined, restartCount: 0 };
-  if (status.ready) return { ...status, state: terminated(0, startedAt - app.spec.initSeconds * 1_000, startedAt) };
-  return {
-    ...status,
-    state: initAt ? { running: { startedAt: toTime(initAt) } } : { waiting: { reason: 'PodInitializing' } },
-  };
+function initStatus({ initAt, startedAt, rerun, app }: Pod) {
+  const completed = (end: number) => terminated(0, end - app.spec.initSeconds * 1_000, end);
+  const { count, at, endedAt } = rerun?.at === undefined ? { count: 0, at: initAt, endedAt: startedAt } : rerun;
+  const lastState = count > 0 && { lastState: completed(startedAt) };
+  const status = { name: 'init', ready: endedAt !== undefined, restartCount: count, ...lastState };
+  if (status.ready) return { ...status, state: completed(endedAt) };
+  return { ...status, state: at ? { running: { startedAt: toTime(at) } } : { waiting: { reason: 'PodInitializing' } } };
 }
 
 function containerState(pod: Pod, index: number) {

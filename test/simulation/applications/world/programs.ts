@@ -35,15 +35,15 @@ const START_CALLS = 3;
 const printsIn = once((pem) => parseCertificates(pem).map(({ fingerprint }) => fingerprint));
 
 /** The clients of a pod that starts now. Each reads its files, and calls as soon as its container runs. */
-export function startClients(site: Site, { spec }: App, { token, ca }: Files, now: number): Client[] {
+export function startClients(site: Site, { spec }: App, files: Files, now: number): Client[] {
   return spec.containers.flatMap((clients, container) =>
     clients
       .filter((client) => !isOver(site, client, now))
       .map((client) => ({
         spec: client,
         container,
-        token: { value: token, readAt: now },
-        ca: { value: ca, readAt: now },
+        token: { value: (client.usesCopy ? files.copy : files).token, readAt: now },
+        ca: { value: (client.usesCopy ? files.copy : files).ca, readAt: now },
         accepted: [],
         dueAt: now + container * SIDECAR_MS,
         burstEndsAt: 0,

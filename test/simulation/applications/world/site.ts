@@ -115,8 +115,17 @@ function addApp(site: Site, spec: AppSpec): void {
   site.apps.push(app);
   if (spec.past === 'failed-pod') leaveFailedPod(app, world.clock.now() - DAY_MS);
   if (spec.past !== 'young') startYesterday(site, app);
+  if (spec.hadPowerCut) for (const pod of app.pods) surviveCut(pod, world.clock.now() - 6 * HOUR_MS);
   if (spec.past === 'held-pods') for (const { node } of [...app.pods]) leaveHeldPod(app, node, world.clock.now());
   if (spec.past === 'sick-replica' || spec.past === 'crash-loop') breakHoursAgo(app, world.clock.now());
+}
+
+function surviveCut(pod: Pod, at: number): void {
+  const { initSeconds = 0, startSeconds } = pod.app.spec;
+  pod.rerun = { count: 1, at, endedAt: at + initSeconds * 1_000 };
+  pod.run.startedAt = pod.rerun.endedAt;
+  pod.restarts += 1;
+  pod.readyChangedAt = at + startSeconds * 1_000;
 }
 
 function leaveFailedPod(app: App, at: number): void {
