@@ -173,7 +173,7 @@ export interface PodObject extends KubeObject {
   };
 }
 
-interface ContainerStatus {
+export interface ContainerStatus {
   readonly name: string;
   readonly containerID?: string;
   readonly restartCount?: number;
@@ -183,7 +183,11 @@ interface ContainerStatus {
     readonly terminated?: { readonly exitCode?: number; readonly finishedAt?: string | null };
   };
   readonly lastState?: {
-    readonly terminated?: { readonly startedAt?: string | null; readonly finishedAt?: string | null };
+    readonly terminated?: {
+      readonly exitCode?: number;
+      readonly startedAt?: string | null;
+      readonly finishedAt?: string | null;
+    };
   };
 }
 

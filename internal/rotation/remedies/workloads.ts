@@ -29,7 +29,7 @@ export function forAwaitedWorkloads(context: Context, awaited: readonly StaleWor
   return [
     fix([...steps, ...more].join(' ')),
     fix(
-      `To continue without a restart, which may cut the workload off from the API, annotate its pods, or their Deployment, StatefulSet or DaemonSet, with ${annotation}. That counts only for this rotation${skips.length > 0 ? `:\n${skips.join('\n')}` : '.'}`,
+      `To continue without a restart, which may cut the workload off from the API, put the annotation ${annotation} on its pods, or on their Deployment, StatefulSet or DaemonSet. That counts only for this rotation${skips.length > 0 ? `:\n${skips.join('\n')}` : '.'}`,
     ),
     withoutWorkloads(
       context,

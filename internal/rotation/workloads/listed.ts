@@ -46,7 +46,7 @@ function withOldCa({ status: { caRotation } }: TalosOperation): LeftWorkloads | 
 
 function holdAdvice(awaited: readonly string[], total: number, annotation: string): string {
   const which = awaited.length === total ? 'each' : `each of ${workloadNames(awaited)}`;
-  return `Restart them now. After the hand-off, the rotation waits until ${which} has restarted, or its pods have the annotation ${annotation}.`;
+  return `Restart them now. After the hand-off, the rotation waits until ${which} has restarted, or has the annotation ${annotation} on its pods.`;
 }
 
 function adviceOf({ spec, status }: TalosOperation): string {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { OwnerReference, PodObject, Volume } from '../objects.ts';
 import { parseTime } from '../times.ts';
 import { type EmptyDirs, emptyDirsOf, isGivenUp } from './empty-dirs.ts';
+import { initialisedAt } from './pod-init.ts';
 import { startMsOf } from './pod-start.ts';
 import { controllerOf } from './pods.ts';
 
@@ -35,6 +36,8 @@ export interface PodTraits {
   readonly startMs?: number;
   /** When the first of its running ordinary containers started, by that clock. Infinity if none runs. */
   readonly startedAt: number;
+  /** When its init containers last finished, by that clock. */
+  readonly initialisedAt: number | undefined;
   /** When a container that is running again last started. */
   readonly restartedAt: number | undefined;
   /** How many containers mount a service-account token, apart from init containers that have finished. */
@@ -94,6 +97,7 @@ export function traitsOf(pod: PodObject, neighbour?: PodTraits): PodTraits {
     hasRestarted: statuses.some(({ restartCount = 0 }) => restartCount > 0),
     startMs: startMsOf(pod),
     startedAt: Math.min(...starts.slice(0, containerStatuses.length)),
+    initialisedAt: initialisedAt(pod),
     restartedAt: restarts.length === 0 ? undefined : Math.max(...restarts),
     tokenContainers: mounting.length || live.length,
   };
@@ -101,14 +105,15 @@ export function traitsOf(pod: PodObject, neighbour?: PodTraits): PodTraits {
 
 /**
  * The keys of the annotations and labels that are not turned off. People write `True` and `yes` as well as `true`. One
- * that is meant for one rotation keeps its value, as `KEY=for-FINGERPRINT`.
+ * that is meant for one rotation keeps its value, as `KEY=for-FINGERPRINT`, and is left out if it names none.
  */
 export function flagsOf({
   annotations = {},
   labels = {},
 }: Pick<PodObject['metadata'], 'annotations' | 'labels'> = {}): string[] {
   return [...Object.entries(annotations), ...Object.entries(labels)].flatMap(([key, value]) => {
-    if (/^for-[0-9a-f]{8,64}$/.test(value)) return `${key}=${value}`;
+    const [scoped, digits = ''] = /^\W*for-([0-9a-f]*)/.exec(value.toLowerCase()) ?? [];
+    if (scoped) return digits.length >= 8 ? `${key}=for-${digits}` : [];
     return /^(false|no|n|off|0|disabled)$/i.test(value) ? [] : key;
   });
 }
