@@ -10,7 +10,8 @@
  * - `unlistable`: a database whose listing fails as a whole.
  * - `unreadable`: a database whose subdirectory is listed with an error, in place of its files.
  */
-export type Contents = 'database' | 'file' | 'init-file' | 'cached' | 'placeholders' | 'nothing' | 'unlistable' | 'unreadable';
+export type Contents =
+  'database' | 'file' | 'init-file' | 'cached' | 'placeholders' | 'nothing' | 'unlistable' | 'unreadable';
 
 /** An emptyDir that a pod's first container mounts. */
 export interface EmptyDir {

@@ -253,11 +253,11 @@ export interface TalosMachine {
   ): Promise<IssuedIdentity>;
   /** A regular file, up to `maxBytes` (default 32 MiB). Needs os:admin. */
   readFile(path: string, options?: CallOptions & { readonly maxBytes?: number }): Promise<Buffer>;
-  /** The regular files below a directory, at any depth. Stop reading to end the call. An unreadable entry fails it. */
+  /** The regular files below a directory, by relative path. Stop reading to end the call. An unreadable entry fails it. */
   filesBelow(
     root: string,
     options?: CallOptions,
-  ): AsyncIterable<{ readonly size: number; readonly modifiedAt: number }>;
+  ): AsyncIterable<{ readonly path: string; readonly size: number; readonly modifiedAt: number }>;
   /** Streams the node's logs. Absent on a client that cannot stream. */
   readonly logs?: TalosLogs;
   /** Streams new events, preceded by the last `tail` past ones. A negative `tail` includes all retained events. */

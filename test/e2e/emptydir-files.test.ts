@@ -10,6 +10,7 @@ import {
   clusterForApplications,
   installPrometheusStack,
   installTraefiks,
+  installWriter,
   publish,
 } from '../talos/real-applications.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
@@ -28,10 +29,19 @@ describeReal('default rotations of a single node whose pods hold data in emptyDi
   let directory: OperatorDirectory;
   let ichor: ReturnType<typeof terminalIn>;
 
-  async function podOf(app: string): Promise<{ uid: string; restarts: number }> {
+  async function objectOf(app: string) {
     const args = ['-n', 'apps', 'get', 'pods', '-l', `app.kubernetes.io/name=${app}`, '-o=json'];
-    const [{ metadata, status }] = JSON.parse(succeeded('get the pod', await cluster.kubectl(args))).items;
+    return JSON.parse(succeeded('get the pod', await cluster.kubectl(args))).items[0];
+  }
+
+  async function podOf(app: string): Promise<{ uid: string; restarts: number }> {
+    const { metadata, status } = await objectOf(app);
     return { uid: metadata.uid, restarts: status.containerStatuses[0].restartCount };
+  }
+
+  async function fileOf({ uid }: { uid: string }, name: string): Promise<string> {
+    const path = `/var/lib/kubelet/pods/${uid}/volumes/kubernetes.io~empty-dir/data/${name}`;
+    return succeeded('read', await cluster.talosctl(['read', path]));
   }
 
   beforeAll(async () => {
@@ -54,8 +64,27 @@ describeReal('default rotations of a single node whose pods hold data in emptyDi
     await publish(cluster, 'after');
     for (const name of ['traefik-file', 'traefik-empty'] as const)
       await expect.poll(() => call(cluster, name, '/after'), EVENTUALLY).toBe('after\n');
-    const log = `/var/lib/kubelet/pods/${kept.uid}/volumes/kubernetes.io~empty-dir/data/access.log`;
-    expect(succeeded('read', await cluster.talosctl(['read', log]))).toContain('/before');
+    expect(await fileOf(kept, 'access.log')).toContain('/before');
+  });
+
+  it('keeps a file that is older than the run of an init container after a power cut', ROTATION, async () => {
+    await installWriter(cluster);
+    const first = await podOf('writer');
+    const written = await fileOf(first, 'state');
+    await cluster.machine('cp1').powerOff();
+    await cluster.start();
+    await expect
+      .poll(async () => (await objectOf('writer')).status, EVENTUALLY)
+      .toMatchObject({
+        initContainerStatuses: [{ restartCount: 1, state: { terminated: { exitCode: 0 } } }],
+        containerStatuses: [{ restartCount: 1, ready: true }],
+      });
+
+    await ichor.run('cluster rotate-ca --yes --follow');
+    await directory.handBack();
+
+    expect(await podOf('writer')).toEqual({ uid: first.uid, restarts: 2 });
+    expect(await fileOf(first, 'state')).toBe(written);
   });
 
   it('asks once before its reboots erase Prometheus, and changes nothing until then', ROTATION, async () => {

@@ -75,6 +75,12 @@ export async function installTraefiks(cluster: TalosCluster): Promise<void> {
   for (const name of names) await waitFor(name, 300_000, () => call(cluster, name, '/before'), 2_000);
 }
 
+/** Installs a pod that writes one file into an emptyDir after its init container, and waits until it has. */
+export async function installWriter(cluster: TalosCluster): Promise<void> {
+  await applyManifests(cluster, ['writer']);
+  succeeded('wait', await cluster.kubectl(['-n', 'apps', 'rollout', 'status', 'deployment/writer', '--timeout=5m']));
+}
+
 /** Installs the applications that Ichor can restart, and waits until Traefik and Prometheus answer. */
 export async function installDeployments(cluster: TalosCluster): Promise<void> {
   await applyManifests(cluster, DEPLOYMENTS);

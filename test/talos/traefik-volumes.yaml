@@ -48,3 +48,29 @@ spec:
           readinessProbe: { tcpSocket: { port: 8002 }, periodSeconds: 1 }
           volumeMounts: [{ name: data, mountPath: /data }]
       volumes: [{ name: data, emptyDir: {} }]
+---
+# It writes one file, once, into a volume that its init container also mounts. Traefik's role makes Ichor restart it.
+apiVersion: apps/v1
+kind: Deployment
+metadata: { namespace: apps, name: writer }
+spec:
+  selector:
+    matchLabels: { app.kubernetes.io/name: writer }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: writer }
+    spec:
+      serviceAccountName: traefik
+      terminationGracePeriodSeconds: 1
+      initContainers:
+        - name: init
+          image: busybox:1
+          command: [chmod, "700", /data]
+          volumeMounts: [{ name: data, mountPath: /data }]
+      containers:
+        - name: writer
+          image: busybox:1
+          command: [sh, -c, "sleep 2; [ -e /data/state ] || date > /data/state; trap exit TERM; sleep 86400 & wait"]
+          readinessProbe: { exec: { command: [test, -s, /data/state] }, periodSeconds: 1 }
+          volumeMounts: [{ name: data, mountPath: /data }]
+      volumes: [{ name: data, emptyDir: {} }]

@@ -1,6 +1,6 @@
 import { readRootCaText } from '../../../pkg/kube/auth/root-ca.ts';
 import type { KubeClient, PodGroup, PodObject } from '../../../pkg/kube/index.ts';
-import { emptyDirPath } from '../../../pkg/kube/workloads/empty-dirs.ts';
+import { emptyDirPath, isOwnFile } from '../../../pkg/kube/workloads/empty-dirs.ts';
 import { rootCaPaths } from '../../../pkg/kube/workloads/pods.ts';
 import type { TalosMachine } from '../../../pkg/talos/index.ts';
 import { createLimiter, type Limiter } from '../reach/limit.ts';
@@ -68,14 +68,13 @@ export class PodFiles {
     return files?.length ? files.every((file) => file.toString() === wanted.value) : undefined;
   }
 
-  async #listPod({ uid, emptyDirs: { others, node, filledAt } }: Candidate, { machines, now }: Look): Promise<void> {
+  async #listPod(pod: Candidate, { machines, now }: Look): Promise<void> {
+    const { others, node } = pod.emptyDirs;
     const found = await Promise.all(
-      others.map((volume) =>
-        this.#onNode(machines, node, (talos) => hasFileAfter(talos, emptyDirPath(uid, volume), filledAt)),
-      ),
+      others.map((volume) => this.#onNode(machines, node, (talos) => hasOwnFile(talos, pod, volume))),
     );
     const volumes = others.filter((_, index) => found[index] !== false);
-    this.#listed.set(uid, { at: now, volumes, isFinal: found.includes(true) });
+    this.#listed.set(pod.uid, { at: now, volumes, isFinal: found.includes(true) });
   }
 
   async #onNode<T>(
@@ -89,7 +88,8 @@ export class PodFiles {
   }
 }
 
-async function hasFileAfter(talos: TalosMachine, root: string, moment: number): Promise<boolean> {
-  for await (const { size, modifiedAt } of talos.filesBelow(root)) if (size > 0 && modifiedAt > moment) return true;
+async function hasOwnFile(talos: TalosMachine, { uid, emptyDirs }: Candidate, volume: string): Promise<boolean> {
+  for await (const file of talos.filesBelow(emptyDirPath(uid, volume)))
+    if (isOwnFile(emptyDirs, volume, file)) return true;
   return false;
 }

@@ -79,7 +79,11 @@ it.each([
   ],
   [
     'data in an emptyDir',
-    [db('R1 R2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } })],
+    [
+      db('R1 R2', {
+        spec: { volumes: [{ name: 'data', emptyDir: {} }], containers: [{ volumeMounts: [{ name: 'data' }] }] },
+      }),
+    ],
     /erases the data .*db-0 \(emptyDir data\)/,
   ],
 ])('a rotation plan warns of %s', async (_what, parts, text) => {

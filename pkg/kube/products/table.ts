@@ -47,12 +47,10 @@ export const PRODUCTS = {
   'scratch-only': {
     // These fill their emptyDirs again after each start, from git, a registry or their own image.
     matches: (signs) =>
-      labelled('app.kubernetes.io/name', 'argocd-repo-server')(signs) ||
-      labelled(
-        'app',
-        ...['source-controller', 'image-reflector-controller', 'rook-ceph-operator', 'rook-ceph-tools'],
-        ...['longhorn-ui', 'onepassword-connect'],
-      )(signs),
+      labelled('app.kubernetes.io/name', 'argocd-repo-server', 'kong')(signs) ||
+      labelled('app', 'source-controller', 'image-reflector-controller', 'source-watcher')(signs) ||
+      labelled('app', 'longhorn-ui', 'onepassword-connect')(signs) ||
+      signs.labels.app?.startsWith('rook-ceph-') === true,
     traits: { hasOnlyScratch: true },
   },
   flannel: { matches: ({ name }) => name.includes('flannel'), traits: { hasOfflinePlugin: true } },
@@ -83,7 +81,7 @@ export const PRODUCTS = {
   'rook-ceph-operator': { matches: labelled('app', 'rook-ceph-operator'), traits: { reportsStorage: true } },
   'ceph-store': {
     matches: labelled('app', 'rook-ceph-osd', 'rook-ceph-mon'),
-    traits: { servesVolumes: true, isOnDataPath: true, reportedBy: 'rook-ceph-operator', hasOnlyScratch: true },
+    traits: { servesVolumes: true, isOnDataPath: true, reportedBy: 'rook-ceph-operator' },
   },
   'ceph-gateway': {
     matches: labelled('app', 'rook-ceph-mds', 'rook-ceph-rgw', 'rook-ceph-nfs'),

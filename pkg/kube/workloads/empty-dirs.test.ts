@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
-import { emptyDirsOf } from './empty-dirs.ts';
+import { productTraits } from '../products/table.ts';
+import { emptyDirsOf, isOwnFile } from './empty-dirs.ts';
 
 const CLAIM = { name: 'data', persistentVolumeClaim: { claimName: 'data' } };
+const STATE = { name: 'state', emptyDir: {} };
 const DB = { name: 'db', emptyDir: {} };
 
 function aPod(
@@ -46,26 +48,94 @@ it.each([
 
 it.each([
   ['in memory', aPod([{ name: 'db', emptyDir: { medium: 'Memory' } }]), false],
-  ['beside a writable claim', aPod([DB, CLAIM]), false],
-  ['beside a claim that is not mounted', aPod([DB, CLAIM], [{ name: 'db' }]), true],
-  ['beside a read-only mount', aPod([DB, CLAIM], [{ name: 'db' }, { name: 'data', readOnly: true }]), true],
-  ['beside a read-only claim', aPod([DB, { name: 'data', persistentVolumeClaim: { readOnly: true } }]), true],
+  ['beside a writable claim', aPod([DB, CLAIM]), true],
+  ['that no container mounts', aPod([DB], []), false],
+  [
+    'that only a sidecar mounts',
+    aPod([DB], [], { initContainers: [{ restartPolicy: 'Always', volumeMounts: [DB] }] }),
+    true,
+  ],
+  ['that only an init container mounts', aPod([DB], [], { initContainers: [{ volumeMounts: [DB] }] }), false],
+  [
+    'of a pod that is initialised again',
+    aPod([DB], undefined, {}, { phase: 'Pending', containerStatuses: [{ lastState: { terminated: {} } }] }),
+    true,
+  ],
   ['of a Job', aPod([DB], undefined, { restartPolicy: 'Never' }), false],
   ['of a pod that has not started', aPod([DB], undefined, {}, { phase: 'Pending' }), false],
 ])('a database %s counts: %s', (_what, pod, counts) => {
   expect(emptyDirsOf(pod) !== undefined).toBe(counts);
 });
 
-it('dates the files of a new pod by its init containers, and not by a sidecar that has exited', () => {
-  const ended = (name, finishedAt) => ({ name, state: { terminated: { finishedAt } } });
-  const initContainers = [{ name: 'first' }, { name: 'second' }, { name: 'proxy', restartPolicy: 'Always' }];
-  const initContainerStatuses = [
-    ended('first', '2027-01-01T09:00:00Z'),
-    ended('second', '2027-01-01T09:00:05Z'),
-    ended('proxy', '2027-01-02T00:00:00Z'),
-  ];
+it.each([
+  ['a writable claim', aPod([STATE, CLAIM]), false],
+  ['a claim that is not mounted', aPod([STATE, CLAIM], [STATE]), true],
+  ['a read-only mount', aPod([STATE, CLAIM], [STATE, { name: 'data', readOnly: true }]), true],
+  ['a read-only claim', aPod([STATE, { name: 'data', persistentVolumeClaim: { readOnly: true } }]), true],
+])('judges the files of another volume beside %s', (_what, pod, counts) => {
+  expect(emptyDirsOf(pod) !== undefined).toBe(counts);
+});
 
-  const { filledAt } = emptyDirsOf(aPod([DB], undefined, { initContainers }, { initContainerStatuses }));
+const FIRST = '2027-01-01T09:00:05Z';
+const LATER = '2027-01-02T00:00:00Z';
+const ended = (finishedAt, exitCode = 0) => ({ terminated: { finishedAt, exitCode } });
+const AGAIN = { restartCount: 1, state: ended(LATER), lastState: ended(FIRST) };
+const RETRIED = { restartCount: 2, lastState: ended('2027-01-01T09:00:00Z', 1) };
 
-  expect(filledAt).toBe(Date.parse('2027-01-01T09:00:05Z'));
+/** Whether a file from the first run of the init container counts, and whether one from a second later does. */
+it.each([
+  ['has run once', {}, [false, true]],
+  ['succeeded at its third try', { init: RETRIED }, [false, true]],
+  ['does not mount the volume', { mounts: [] }, [true, true]],
+  ['cannot write to the volume', { mounts: [{ name: 'state', readOnly: true }] }, [true, true]],
+  ['has run again', { init: AGAIN }, [true, true]],
+  ['has run again, and the condition has moved', { init: AGAIN, initialised: LATER }, [true, true]],
+  [
+    'has run again, at its second try',
+    { init: { ...RETRIED, state: ended(LATER) }, restartCount: 1, initialised: LATER },
+    [true, true],
+  ],
+  ['is running again', { init: { state: { running: { startedAt: LATER } } } }, [true, true]],
+  ['has run again, and lost its count', { init: { state: ended(LATER) } }, [false, true]],
+  ['has run once, beside a container that crashed', { restartCount: 3 }, [false, true]],
+])('dates files by an init container that %s', (_what, story, counts) => {
+  const { mounts = [STATE], init, restartCount = 0, initialised = FIRST } = story;
+  const sidecar = { name: 'proxy', restartPolicy: 'Always', volumeMounts: [STATE] };
+  const pod = aPod(
+    [STATE],
+    undefined,
+    { initContainers: [{ name: 'init', volumeMounts: mounts }, sidecar] },
+    {
+      conditions: [{ type: 'Initialized', status: 'True', lastTransitionTime: initialised }],
+      initContainerStatuses: [
+        { name: 'init', state: ended(FIRST), ...init },
+        { name: 'proxy', ...AGAIN },
+      ],
+      containerStatuses: [{ restartCount }],
+    },
+  );
+  const files = [0, 1_000].map((ms) => ({ path: 'file', size: 1, modifiedAt: Date.parse(FIRST) + ms }));
+
+  expect(files.map((file) => isOwnFile(emptyDirsOf(pod), 'state', file))).toEqual(counts);
+});
+
+it.each([
+  ['cache/discovery/groups.json', false],
+  ['home/.cache/pip/file', false],
+  ['nginx/client_body_temp/1', false],
+  ['cache.db', true],
+  ['templates/page', true],
+  ['log/00001.wal', true],
+])('judges the file %s as data: %s', (path, counts) => {
+  expect(isOwnFile(emptyDirsOf(aPod([STATE])), 'state', { path, size: 1, modifiedAt: 0 })).toBe(counts);
+});
+
+it.each([
+  [{ app: 'rook-ceph-mgr' }, true],
+  [{ app: 'rook-ceph-osd' }, true],
+  [{ app: 'source-watcher' }, true],
+  [{ 'app.kubernetes.io/name': 'kong' }, true],
+  [{ app: 'rookery' }, undefined],
+])('knows whether the product with the labels %o has only scratch volumes', (labels, isScratch) => {
+  expect(productTraits({ labels }).hasOnlyScratch).toBe(isScratch);
 });

@@ -46,7 +46,7 @@ export function createFileCalls({ invoker, deadlines }: CallContext): FileCalls 
       for await (const file of invoker.stream(MachineServiceService.list, request, kind, options)) {
         refuseError(invoker, kind, file);
         if (file.error !== '') throw invoker.failure(kind, new TransportFailure('refused', 'not-done', file.error));
-        yield { size: Number(file.size), modifiedAt: Number(file.modified) * 1_000 };
+        yield { path: file.relativeName, size: Number(file.size), modifiedAt: Number(file.modified) * 1_000 };
       }
     },
 

@@ -318,7 +318,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         listEmptyDir(world, podsOf(world).volumes(machine), { root, types: ['file'] });
       for (const { name: path, size, modifiedAt, error } of await read('List', call, list)) {
         if (error !== undefined) throw fail('List', 'refused', `open ${root}/${path}: ${error}`);
-        yield { size, modifiedAt };
+        yield { path, size, modifiedAt };
       }
     },
     events: unsupported('Events'),
