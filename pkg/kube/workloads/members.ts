@@ -11,6 +11,8 @@ export interface Members {
   readonly kind: OwnerKind;
   readonly restartable: boolean;
   readonly pods: readonly PodObject[];
+  /** The terminating pods of their controller. */
+  readonly leaving: readonly PodObject[];
 }
 
 /** Reads the workloads of a namespace. */
@@ -36,11 +38,14 @@ async function listMembers(client: KubeClient, namespace: string): Promise<Membe
     byName.set(pod.metadata.name, pod);
     return true;
   });
-  return groups.map(({ owner: kind, name, restartable, pods }) => ({
+  const deleted = [...byName.values()].filter(({ metadata }) => metadata.deletionTimestamp !== undefined);
+  const leaving = Map.groupBy(deleted, (pod) => controllerOf(pod)?.uid);
+  return groups.map(({ owner: kind, name, restartable, pods, traits: [first] }) => ({
     owner: `${namespace}/${kind}/${name}`,
     kind,
     restartable,
     pods: pods.flatMap((pod) => byName.get(pod) ?? []),
+    leaving: (first?.controller && leaving.get(first.controller.uid)) ?? [],
   }));
 }
 

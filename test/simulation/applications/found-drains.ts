@@ -15,6 +15,11 @@ export const SAMPLE_DRAINS: Readonly<Record<string, Scenario>> = {
 /** The others, which run nightly. */
 export const DRAINS: Readonly<Record<string, Scenario>> = {
   'a tied pod never stops': reboots('1+1', [TIED, { ...TIED, stop: 'hangs' }]),
+  "three of an operator's five replicas hang on one node, and the owner starts again": reboots(
+    '1+2',
+    [{ kind: 'Database', replicas: 5, stop: 'hangs', startsOn: ['cp1', 'cp1', 'cp1', 'w1', 'w2'] }],
+    { onBlock: 'start-again' },
+  ),
   'a finalizer keeps an evicted pod': reboots('1+1', [{ replicas: 2, stop: 'finalizer' }]),
   'a replica fails elsewhere while other pods move': reboots(
     '3+0',
