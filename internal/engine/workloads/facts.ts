@@ -71,6 +71,7 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
     ...(obstacle && { obstacle }),
     ...(dataPods.length > 0 && { dataPods }),
     ...(procedure && { procedure }),
+    ...(usual && usual !== procedure && { replacement: usual }),
     ...(isSilent && isCsiPlugin(procedure) && { isSilent }),
     ...(traits.every((each) => isOwnPod(evidence.ownPod, each)) && { isOwnPod: true }),
   };

@@ -4,25 +4,20 @@ import {
   groupPodOwners,
   type KubeClient,
   listWorkloadPods,
-  mayPredate,
   type PodGroup,
-  type PodObject,
   readOutages,
   readWorkload,
-  tokenLifetimes,
 } from '../../../pkg/kube/index.ts';
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
-import { findsNoNode, isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
-import { mountsRootCa } from '../../../pkg/kube/workloads/pods.ts';
+import { findsNoNode, idleSince, isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
-import { wasRestartedInPlace } from '../../../pkg/kube/workloads/stopped-containers.ts';
 import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
-import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
+import type { OldPod } from '../../rotation/outcomes/contact.ts';
 import { hasFailed, type WorkloadState } from '../../rotation/outcomes/outcome.ts';
-import { countBefore, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
-import { type PodSecret, switchOf } from '../../rotation/outcomes/switches.ts';
+import { countBefore, doubtOf, repairMsOf, shortfallOf } from '../../rotation/outcomes/shortfall.ts';
+import { switchOf } from '../../rotation/outcomes/switches.ts';
 import { isUnlistedUnverified } from '../../rotation/outcomes/unverified.ts';
 import { storedPods } from '../../rotation/workloads/data.ts';
 import { whyLeft } from '../../rotation/workloads/left.ts';
@@ -33,6 +28,7 @@ import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/work
 import { Callers } from './callers.ts';
 import { declaredBy } from './declared.ts';
 import { type PlacedPod, wasDisplaced } from './displaced.ts';
+import { type OldSecrets, oldSecretsOf } from './old-secrets.ts';
 import { stuckPods } from './stalls.ts';
 import { Survey } from './survey.ts';
 
@@ -45,10 +41,9 @@ export interface StateQuery {
   readonly readCallers: () => Promise<Callers | undefined>;
 }
 
-interface Pod extends PlacedPod {
+interface Pod extends PlacedPod, OldSecrets {
   readonly traits: PodTraits;
   readonly restartedAt: number | undefined;
-  readonly secrets: readonly PodSecret[];
 }
 
 /** A workload that has pods. */
@@ -94,7 +89,10 @@ export async function readWorkloadStates(client: KubeClient, query: StateQuery):
       pods ?? [],
       outages.find((each) => each.owner === owner),
     );
-    if (pods !== undefined) return [{ ...state, shortfall, repairMs: repairMsOf(state.record, pods, query.now) }];
+    if (pods !== undefined)
+      return [
+        { ...state, shortfall, doubt: doubtOf(query, pods), repairMs: repairMsOf(state.record, pods, query.now) },
+      ];
     if (shortfall === undefined) return [];
     const { flags, isUpdating } = await readPodless(client, owner, query.now);
     const hasSkipAnnotation = isSkippedIn(operation, flags) || (wasDismissed(state.record) && hasAnySkip(flags));
@@ -108,18 +106,13 @@ async function readRunning(
   { operation, now, unreadyNodes }: StateQuery,
   records: ReadonlyMap<string, WorkloadRecord>,
 ): Promise<Running[]> {
-  const byUid = new Map<
-    string,
-    Pick<
-      Pod,
-      'secrets' | 'trouble' | 'isUnstable' | 'restarts' | 'isNodeDown' | 'isKeptRunning' | 'findsNoNode' | 'priority'
-    >
-  >();
+  const byUid = new Map<string, Omit<Pod, 'name' | 'createdAt' | 'restartedAt' | 'traits' | 'isOld' | 'startMs'>>();
   const groups = await groupPodOwners(client, {}, (pod) => {
     const { nodeName = '', restartPolicy = 'Always' } = pod.spec;
     byUid.set(pod.metadata.uid, {
-      secrets: oldSecrets(pod, operation),
+      ...oldSecretsOf(pod, operation),
       trouble: troubleAt(pod, now),
+      idleSince: idleSince(pod),
       isUnstable: isUnstable(pod, now),
       restarts: Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount = 0 }) => restartCount)),
       findsNoNode: findsNoNode(pod),
@@ -139,10 +132,22 @@ async function readRunning(
     const recorded = records.get(facts.owner);
     const matters = { ca: needsCa(operation, facts, isOlder(group, operation)), key: needsToken(facts, recorded) };
     const pods = group.traits.flatMap((traits) => {
-      const { name, uid, createdAt, restartedAt } = traits;
+      const { name, uid, createdAt, restartedAt, startMs } = traits;
       const pod = byUid.get(uid);
-      const secrets = pod?.secrets.filter((secret) => matters[secret]) ?? [];
-      return pod ? { ...pod, name, createdAt, restartedAt, traits, secrets, isOld: secrets.length > 0 } : [];
+      if (pod === undefined) return [];
+      const read = pod.read.filter((secret) => matters[secret]);
+      const copied = pod.copied.filter((secret) => !read.includes(secret) && (secret === 'ca' || matters.key));
+      return {
+        ...pod,
+        name,
+        createdAt,
+        restartedAt,
+        startMs,
+        traits,
+        read,
+        copied,
+        isOld: read.length + copied.length > 0,
+      };
     });
     const apiVersion = group.restartable ? undefined : group.traits[0]?.controller?.apiVersion;
     const isUncounted = recorded === undefined || (recorded.action === 'Left' && recorded.readyBefore === undefined);
@@ -160,24 +165,14 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
   const { group, facts, pods, recorded, apiVersion, isDisplaced } = workload;
   const { spec } = operation;
   const isAffected = !isUnaffected(facts) || callers.includes(group) || wasAffected(operation, recorded);
-  const oldPods = (isAffected ? pods : []).flatMap(({ name, traits, secrets, isNodeDown, restartedAt }) =>
-    secrets.map((secret) => ({
-      ...{ name: `${group.namespace}/${name}`, secret, switch: switchOf(operation, secret), isNodeDown, restartedAt },
-      ...callers.programsOf(group.namespace, traits),
-    })),
-  );
+  const oldPods = (isAffected ? pods : []).flatMap((pod) => asOld(pod, group.namespace, operation, callers));
+  const isRestarted = oldPods.length > 0 && pods.every(({ read }) => read.length === 0);
   const isListed = isDisplaced || (recorded !== undefined && (isAffected || recorded.action !== 'Left'));
   if (!isListed && oldPods.length === 0) return undefined;
   // A copy of the store that missed Issuing does not know when pods got the new CA, only that it was after the start.
   const isKnownOld =
     isOlder(group, operation) || rootCaFinalAt(operation) || oldPods.some(({ secret }) => secret !== 'ca');
-  const leftBecause = whyLeft(spec, facts);
-  const left = oldPods.length > 0 && {
-    procedure: facts.procedure,
-    ...storedPods(facts.dataPods),
-    ...(leftBecause && { leftBecause }),
-    ...(leftBecause && !recorded && isUnlistedUnverified(operation, facts.owner) && { isUnverified: true }),
-  };
+  const left = oldPods.length > 0 && asLeft(operation, workload);
   const counted = pods.some(({ isKeptRunning }) => isKeptRunning) ? countBefore(query, recorded, pods) : undefined;
   const readyBefore = isDisplaced ? counted || 1 : counted;
   return {
@@ -190,13 +185,46 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
       ...(recorded?.dataPods &&
         storedPods(facts.dataPods?.filter(({ name }) => pods.some((pod) => pod.name === name && pod.isOld)))),
       ...(readyBefore !== undefined && { readyBefore }),
+      ...(isRestarted && replacementOf(facts)),
     },
     oldPods,
+    isRestarted,
     isNetworking: facts.system === 'network' && Boolean(isKnownOld),
     copiesCredentials: copiesCredentials(group),
     hasSkipAnnotation: facts.isSkipped === true || (facts.hasOtherSkip === true && wasDismissed(recorded)),
     isLeak: spec.rotation?.compromised === true,
   };
+}
+
+/** What the record of a workload with old pods says, unless the operation has stored otherwise. */
+function asLeft(operation: TalosOperation, { facts, recorded }: Running): Partial<WorkloadRecord> {
+  const leftBecause = whyLeft(operation.spec, facts);
+  return {
+    procedure: facts.procedure,
+    ...storedPods(facts.dataPods),
+    ...(leftBecause && { leftBecause }),
+    ...(leftBecause && !recorded && isUnlistedUnverified(operation, facts.owner) && { isUnverified: true }),
+  };
+}
+
+/** The step for pods that another restart in place would not help. */
+function replacementOf({
+  procedure,
+  replacement,
+  dataPods,
+}: WorkloadFacts): Pick<WorkloadRecord, 'procedure' | 'dataPods'> {
+  return { procedure: procedure === 'in-place' ? replacement : procedure, ...storedPods(dataPods) };
+}
+
+/** A pod, once for each secret that it may lack. */
+function asOld(pod: Pod, namespace: string, operation: TalosOperation, callers: Callers): OldPod[] {
+  const { name, traits, read, copied, isNodeDown, restartedAt } = pod;
+  // For a copy, the requests from before a restart show the pod's habits too. Those of the init containers do not.
+  const sinceInit = { ...traits, startedAt: (traits.initialisedAt ?? traits.startedAt) + 1_000 };
+  return [...read, ...copied].map((secret) => ({
+    ...{ name: `${namespace}/${name}`, secret, switch: switchOf(operation, secret), isNodeDown, restartedAt },
+    ...callers.programsOf(namespace, copied.includes(secret) ? sinceInit : traits),
+  }));
 }
 
 /** A later rotation's skip replaces the annotation that dismissed an alarm, and must not raise that alarm again. */
@@ -213,23 +241,6 @@ function wasAffected({ spec }: TalosOperation, record: WorkloadRecord | undefine
 
 function isOlder({ oldestStartAt }: PodGroup, { metadata }: TalosOperation): boolean {
   return oldestStartAt < Date.parse(metadata.creationTimestamp);
-}
-
-/** The secrets that a pod may have read before they changed. */
-function oldSecrets(pod: PodObject, operation: TalosOperation): PodSecret[] {
-  const { caRotation, keyRotation, completedAt = '' } = operation.status;
-  const publishedAt = Date.parse(rootCaFinalAt(operation) ?? completedAt);
-  const newestOldAt = caRotation.stalePodCutoff && Date.parse(caRotation.stalePodCutoff.createdAt);
-  const hasOldCa = mountsRootCa(pod) && mayPredate(pod, publishedAt, CLOCKS_APART_MS, newestOldAt);
-  // `signingSince` is by the cluster's clock, so it needs no allowance for skew.
-  const signingSince = keyRotation?.signingSince;
-  const signedAt = Date.parse(signingSince ?? '');
-  const hasOldToken =
-    signingSince &&
-    tokenLifetimes(pod).length > 0 &&
-    mayPredate(pod, signedAt, 0) &&
-    !wasRestartedInPlace(pod, 'key', Date.parse(operation.metadata.creationTimestamp));
-  return [...(hasOldCa ? ['ca' as const] : []), ...(hasOldToken ? ['key' as const] : [])];
 }
 
 /** The rotation has listed the workloads that lack the CA, but its list may be truncated. */

@@ -22,7 +22,11 @@ export interface WorkloadState {
   readonly record: WorkloadRecord;
   /** A pod is listed once for each secret that it may lack. */
   readonly oldPods: readonly OldPod[];
+  /** Whether those have all restarted in place, so that only what their init containers copied can be old. */
+  readonly isRestarted?: boolean;
   readonly shortfall?: Shortfall | undefined;
+  /** Why it may be less ready than before, although it has reached its count. */
+  readonly doubt?: Pick<Judgement, 'reason' | 'waitMs'> | undefined;
   /** How much longer its repair may be under way. */
   readonly repairMs?: number;
   readonly isNetworking?: boolean;
@@ -64,8 +68,8 @@ const MINUTE_MS = 60_000;
 
 /** The outcome of a workload. Once it has worked, it is not judged again. */
 export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord {
-  const { record, oldPods, hasSkipAnnotation } = state;
-  const { owner, action, leftBecause, procedure, dataPods, readyBefore, apiVersion } = record;
+  const { record, oldPods, isRestarted, hasSkipAnnotation } = state;
+  const { owner, action, leftBecause, dataPods, readyBefore, apiVersion } = record;
   const known = record.silentPrograms ?? record.silentPods?.map((pod) => ({ pod, isCutOff: true }));
   const silences = oldPods.flatMap((pod) => silencesOf(pod, known, moment.log)).sort((a, b) => rank(a) - rank(b));
   const hasHabits = known !== undefined || oldPods.every((pod) => showsHabits(moment.log, pod));
@@ -74,7 +78,10 @@ export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord 
       ? { outcome: 'Working', reason: record.reason }
       : withReadiness(byRequests(state, silences, hasHabits, moment), state, moment);
   const works = judgement.outcome === 'Working';
-  const hasOldCa = (!works || state.isLeak) && oldPods.some(({ secret }) => secret === 'ca');
+  // Few init containers copy a secret, so only evidence justifies the advice to replace a pod that has restarted.
+  const isPresumedFine = isRestarted && judgement.outcome !== 'CutOff';
+  const procedure = isPresumedFine && !works && dataPods ? 'init-copy' : record.procedure;
+  const hasOldCa = (!works || state.isLeak) && !isPresumedFine && oldPods.some(({ secret }) => secret === 'ca');
   const judged = {
     owner,
     action,
@@ -102,9 +109,11 @@ export function hasFailed({ outcome }: WorkloadRecord): boolean {
   return outcome === 'Down' || outcome === 'CutOff';
 }
 
-function withReadiness(contact: Judgement, { record, shortfall, repairMs }: WorkloadState, moment: Moment): Judgement {
+function withReadiness(contact: Judgement, state: WorkloadState, moment: Moment): Judgement {
+  const { record, shortfall, doubt, repairMs } = state;
   if (!shortfall && repairMs && contact.outcome === 'Working')
     return { outcome: 'Unknown', reason: 'its pods are being replaced', isUnready: true, waitMs: repairMs };
+  if (!shortfall && doubt && contact.outcome === 'Working') return { outcome: 'Unknown', isUnready: true, ...doubt };
   const wasDown = record.readyBefore === 0;
   if (shortfall === undefined || (contact.outcome === 'CutOff' && (shortfall.isOfOldPods || wasDown))) return contact;
   const unready = { reason: shortfall.text, isUnready: true };
@@ -148,7 +157,9 @@ function byRequests(state: WorkloadState, silences: readonly Silence[], hasHabit
   const { resource } = worst.program;
   const silence = resource === undefined ? 'not all of it has called the API' : `it has stopped polling ${resource}`;
   const why = isBlind ? `${gap}, so no alarm is possible` : silence;
-  return unknown(`it has not restarted ${since}, and ${why}`);
+  return unknown(
+    `${state.isRestarted ? 'its init containers have not run' : 'it has not restarted'} ${since}, and ${why}`,
+  );
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { TalosOperation, WorkloadRecord } from '../../../api/v1alpha1/index.ts';
 import { isSkippedBy } from '../workloads/names.ts';
-import { hasFailed, RECOVERY_MS, type Shortfall } from './outcome.ts';
+import { hasFailed, RECOVERY_MS, type Shortfall, type WorkloadState } from './outcome.ts';
+import { endOf } from './switches.ts';
 
 /** How ready a pod is. Times are in ms since the epoch. */
 export interface PodHealth {
@@ -13,6 +14,10 @@ export interface PodHealth {
   /** Whether it has been running since before a secret was replaced. */
   readonly isOld: boolean;
   readonly isNodeDown: boolean;
+  /** How long it took to become ready. */
+  readonly startMs?: number | undefined;
+  /** Since when it has been running without becoming ready. */
+  readonly idleSince?: number | undefined;
   /** Why it is not ready, worded to follow "the pod". */
   readonly trouble: { readonly kind: string; readonly since: number; readonly text: string } | undefined;
 }
@@ -24,6 +29,9 @@ interface Assessment {
 
 /** The kubelet restarts a crashing container this often, until its back-off has grown to this pause. */
 const BACKOFF = { restarts: 7, pauseMs: 300_000 };
+
+/** What a start may take beyond that of a ready replica. */
+const START_MARGIN_MS = 30_000;
 
 /** How many ready pods a workload had before. 0 only if it is known to have had none, and has had none since. */
 export function countBefore(
@@ -77,6 +85,23 @@ export function shortfallOf(
   if (suspect === undefined) return undefined;
   const text = `its pod ${suspect.name} ${suspect.trouble?.text}`;
   return { text, isCertain: false, isOfOldPods, mayPass: suspect.isUnstable };
+}
+
+/**
+ * A workload is counted when Ichor first stops one of its pods, and may have lost another by then, as to a preemption.
+ * So it does not work while a pod from the time of the operation has yet to start. One that has run for longer than its
+ * ready replicas needed is taken for a standby. The lost pod may have been unready too, so this raises no alarm.
+ */
+export function doubtOf({ operation, now }: Assessment, pods: readonly PodHealth[]): WorkloadState['doubt'] {
+  const startedAt = Date.parse(operation.metadata.creationTimestamp);
+  const startMs = Math.max(0, ...pods.flatMap((pod) => (pod.trouble ? [] : (pod.startMs ?? []))));
+  const leftMs = ({ idleSince = now }: PodHealth): number => idleSince + startMs + START_MARGIN_MS - now;
+  const pod = pods.find(
+    (each) => each.trouble && each.createdAt >= startedAt && each.createdAt <= endOf(operation) && leftMs(each) > 0,
+  );
+  if (pod === undefined) return undefined;
+  const waitMs = pod.trouble?.kind === 'unready' ? Math.min(leftMs(pod), endOf(operation) + RECOVERY_MS - now) : 0;
+  return { reason: `its pod ${pod.name} ${pod.trouble?.text}`, ...(waitMs > 0 && { waitMs }) };
 }
 
 /** How much longer a repair may be under way. Its next step can still take the workload down. */

@@ -35,6 +35,11 @@ const PROCEDURES = {
   // `dataStepOf` words these two. The second is for a pod that Ichor could not restart in place, but could replace.
   'in-place': {},
   'not-stopped': {},
+  'init-copy': {
+    advice: {
+      note: "only if it has lost the API, replace its pods, which may use an init container's old copy of the CA or token",
+    },
+  },
   budget: { advice: { note: 'add a replica, or restart it when its users can accept the interruption' } },
   'fix-first': { advice: { note: 'leave its pods running until you have fixed that, and then restart it' } },
 } as const satisfies Record<string, Partial<Product>>;

@@ -27,6 +27,8 @@ export interface WorkloadFacts {
   readonly obstacle?: string;
   /** How its owner restarts it, unless that is the usual way for its kind. */
   readonly procedure?: Procedure | undefined;
+  /** How its owner would replace pods that restart in place, unless that is the usual way. */
+  readonly replacement?: Procedure;
   /** Its pods that hold data in an emptyDir. Never empty. */
   readonly dataPods?: readonly HoldingPod[] | undefined;
   /** Whether those cannot restart in place, and are replaced because the owner has given their data up. */

@@ -2,6 +2,7 @@ import type { KubeObject, OwnerReference, PodObject } from '../objects.ts';
 import { parseTime } from '../times.ts';
 import { type CallOptions, type KubeClient, pathOf } from '../transport/client.ts';
 import { listSome } from '../transport/lists.ts';
+import { hasRunBefore, initialisedAt } from './pod-init.ts';
 import { type PodTraits, traitsOf } from './pod-traits.ts';
 import { controllerOf, isFinished, isMirrorPod, mountsRootCa, scanPods } from './pods.ts';
 import { REWRITTEN_WITHIN_MS, runningContainers, wasRestartedInPlace } from './stopped-containers.ts';
@@ -85,9 +86,23 @@ async function groupSummaries(client: KubeClient, query: PodQuery, pods: readonl
  * that was created after `newestOldAt`, the creation of the newest old pod in a list that was made after the change.
  */
 export function mayPredate(pod: PodObject, changedAt: number, skewMs: number, newestOldAt: number = Infinity): boolean {
-  if (madeAt(pod) > newestOldAt && isRestartAfter(madeAt(pod), changedAt)) return false;
   if (wasRestartedInPlace(pod, 'ca', changedAt)) return false;
-  return !isFromRestart(pod, changedAt, skewMs) && predates(pod, changedAt + skewMs);
+  return !isMadeAfter(pod, changedAt, skewMs, newestOldAt) && predates(pod, changedAt + skewMs);
+}
+
+/** The same for a pod whose containers have restarted. They may read a copy that an init container made before. */
+export function mayKeepCopy(
+  pod: PodObject,
+  changedAt: number,
+  skewMs: number,
+  newestOldAt: number = Infinity,
+): boolean {
+  const isOlder = predates(pod, changedAt + skewMs, initialisedAt(pod) ?? Infinity);
+  return isOlder && hasRunBefore(pod) && !isMadeAfter(pod, changedAt, skewMs, newestOldAt);
+}
+
+function isMadeAfter(pod: PodObject, changedAt: number, skewMs: number, newestOldAt: number): boolean {
+  return (madeAt(pod) > newestOldAt && isRestartAfter(madeAt(pod), changedAt)) || isFromRestart(pod, changedAt, skewMs);
 }
 
 /**
@@ -110,8 +125,8 @@ export function isRestartAfter(requestedAt: number | undefined, moment: number):
   return requestedAt !== undefined && requestedAt >= Math.floor(moment / 1_000) * 1_000;
 }
 
-export function predates(pod: PodObject, moment: number): boolean {
-  return madeAt(pod) < moment && startOf(pod) < moment + REWRITTEN_WITHIN_MS;
+export function predates(pod: PodObject, moment: number, readAt: number = startOf(pod)): boolean {
+  return madeAt(pod) < moment && readAt < moment + REWRITTEN_WITHIN_MS;
 }
 
 interface PodSummary {

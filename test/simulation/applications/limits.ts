@@ -1,4 +1,16 @@
-import { anApp, aScenario, CA, CSI_PLUGIN, DEFAULT_CA, KEY, POLL, REBOOTS, ROLLING_CA, WATCH } from './builders.ts';
+import {
+  anApp,
+  aScenario,
+  CA,
+  CSI_PLUGIN,
+  DEFAULT_CA,
+  KEY,
+  POLL,
+  READS_ONCE,
+  REBOOTS,
+  ROLLING_CA,
+  WATCH,
+} from './builders.ts';
 import { CORPUS } from './corpus/stored.ts';
 import { DRAIN_PINS } from './drain-limits.ts';
 import { type Pin, pin, timesOf, told } from './pin.ts';
@@ -49,7 +61,25 @@ const DAILY = { containers: [[{ ...POLL, every: 86_400, ca: 'never' }]] } as con
 const callsRarely = ({ apps: [{ containers }] }: Finding): boolean =>
   containers.flat().every(({ calls, every }) => calls === 'poll' && every > 3_600);
 
+const COPYING = { containers: [[{ ...READS_ONCE, usesCopy: true }]], initSeconds: 2, emptyDir: 'db' } as const;
+
 const PINS: Readonly<Record<string, Pin>> = {
+  "a client uses an init container's copy, which a restart in place keeps": {
+    scenario: aScenario('1+0', DEFAULT_CA, COPYING),
+    rules: [CUT_OFF, 'W2 a spared workload keeps the API'],
+    when: (failure) =>
+      containerOf(failure).some(({ usesCopy }) => usesCopy) &&
+      told(failure, ` container \\d of ${failure.apps[0].name}-\\S+ on \\S+ stops: `),
+  },
+  "an init container's files count as data after a power cut": {
+    scenario: aScenario('1+0', REBOOTS, {
+      ...{ initSeconds: 2, hadPowerCut: true },
+      emptyDirs: [{ name: 'config', holds: 'init-file' }],
+    }),
+    rules: ['W9 a rotation asks only about a loss'],
+    when: ({ apps: [{ hadPowerCut, emptyDirs = [] }] }) =>
+      hadPowerCut === true && emptyDirs.some(({ holds }) => holds === 'init-file'),
+  },
   'a CSI node plugin calls too rarely for the audit log to show it': {
     scenario: aScenario('1+0', DEFAULT_CA, { ...CSI_PLUGIN, ...DAILY }),
     rules: [CUT_OFF],

@@ -51,6 +51,19 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'no drained pod has a higher priority': withApps({ priority: 0 }),
     'no drain came first': without(/: cordoning it /),
   },
+  'a moved pod preempts a replica, and a later drain takes the other': {
+    'Ichor evicted the first replica': rewritten('stops: preemption', 'stops: eviction'),
+    'no drained pod has a higher priority': withApps({ priority: 0 }),
+    'the first replica is back': without(/rowan-1 on cp1 is unready/),
+  },
+  "a client uses an init container's copy, which a restart in place keeps": {
+    'the client reads the mounted files': withApps({ containers: [[{ ...POLL, ca: 'never' }]] }),
+    'no container was restarted': without(/stops: restart in place/),
+  },
+  "an init container's files count as data after a power cut": {
+    'the node has never lost power': withApps({ hadPowerCut: false }),
+    'the volume is empty': withApps({ emptyDirs: [{ name: 'config', holds: 'nothing' }] }),
+  },
   'a moved pod preempts a workload, and no reboot waits for that': {
     'Ichor evicted the workload': rewritten('stops: preemption', 'stops: eviction'),
     'no drained pod has a higher priority': withApps({ priority: 0 }),

@@ -54,6 +54,18 @@ function isDisplaced(failure: Finding): boolean {
   return isPreempted && drain !== undefined && evictedIn(drain).some((each) => priorityOf(each) > priorityOf(app));
 }
 
+/** Whether the workload's other replica is missing because a drained pod preempted it. */
+function lacksPreemptedReplica(failure: Finding): boolean {
+  const [app] = failure.apps;
+  const preempted = drainsOf(failure).some(
+    (drain) =>
+      told(drain, ` ${app.name}-\\S+ on \\S+ stops: preemption`) &&
+      evictedIn(drain).some((each) => priorityOf(each) > priorityOf(app)),
+  );
+  const count = (what: string): number => timesOf(failure, ` ${app.name}-\\S+ on \\S+ is ${what} \\(`).length;
+  return preempted && count('unready') > count('ready');
+}
+
 /** Whether a drain stopped for a slow start, and had evicted a replica that only the drained node had room for. */
 function stallsBesideReplica(drain: Finding, failure: Finding): boolean {
   const [, node] = /(\S+): cordoning it /.exec(drain.story[0]);
@@ -88,6 +100,23 @@ export const ROOM_PINS: Readonly<Record<string, Pin>> = {
     ]),
     rules: [ERASES_DATA],
     when: isDisplaced,
+  },
+  'a moved pod preempts a replica, and a later drain takes the other': {
+    scenario: {
+      ...reboots('3+0', [
+        { memory: 5, priority: 100, startSeconds: 60, startsOn: ['cp3'] },
+        { kind: 'StatefulSet', memory: 1, startSeconds: 25, startsOn: ['cp3'] },
+        { memory: 5, priority: 100, startsOn: ['cp2'] },
+        { replicas: 2, memory: 1, startsOn: ['cp2', 'cp2'] },
+        { memory: 1, startSeconds: 120, startsOn: ['cp1'] },
+        { kind: 'StatefulSet', memory: 3, priority: 1_000, startsOn: ['cp1'] },
+        { kind: 'StatefulSet', replicas: 2, memory: 1, startSeconds: 60, placement: 'local', startsOn: ['cp3', 'cp1'] },
+      ]),
+      seed: 7_360_000,
+      bootSeconds: 120,
+    },
+    rules: ['W1 the plan names an unavoidable outage'],
+    when: lacksPreemptedReplica,
   },
   'the pods without room differ in priority': {
     scenario: reboots('1+1', [
