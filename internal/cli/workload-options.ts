@@ -27,7 +27,8 @@ export const EXCLUDE_NODE_OPTION: OptionSpec = {
 /** The option that skips a workload, shared by all rotate commands. */
 export const SKIP_WORKLOAD_OPTION: OptionSpec = {
   flags: '--skip-workload <names>',
-  summary: 'workloads that Ichor does not restart or wait for, as NAMESPACE/KIND/NAME or NAMESPACE/NAME',
+  summary:
+    'workloads that Ichor does not restart or wait for, as NAMESPACE/KIND/NAME or NAMESPACE/NAME; a reboot erases their emptyDirs without asking',
   isList: true,
 };
 
@@ -55,7 +56,8 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
   },
   {
     flags: '--drain <when>',
-    summary: 'drain a control plane before its reboot; a new rotation uses auto (not on a single node)',
+    summary:
+      'drain a control plane before its reboot; a new rotation uses auto (not on a single node); with never, a reboot erases emptyDirs without asking',
     choices: Object.keys(DRAIN_CHOICES),
   },
   {

@@ -40,11 +40,11 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.restartWorkloads':
     'Which workloads are restarted for a new Kubernetes CA or service-account key: Needed (those that may use the API; the default), System (only kube-proxy, CNI, DNS and CSR approvers), Rolling (all; the default after a leak, where System also means this), Never, or Wait until their owners have restarted them.',
   'spec.skipWorkloads':
-    'Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.',
+    'Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A reboot erases their emptyDirs without asking. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.',
   'spec.rootCaBundle':
     'Publish (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. Skip leaves the ConfigMaps alone.',
   'spec.drain':
-    'Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster.',
+    'Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster. With Never, a reboot erases emptyDirs without asking.',
   'spec.previousBundle': 'Whether the replaced bundle is kept, encrypted, in a Secret of its own.',
   'spec.unreachableEndpoints':
     'By default, a port that Ichor cannot reach is verified from what its node reports. `Hold` waits for a direct check. `Report` also finishes if the node reports nothing.',

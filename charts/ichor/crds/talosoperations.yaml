@@ -347,7 +347,7 @@ spec:
                     - Wait
                     - Needed
                 skipWorkloads:
-                  description: Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.
+                  description: Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A reboot erases their emptyDirs without asking. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.
                   maxItems: 500
                   type: array
                   items:
@@ -361,7 +361,7 @@ spec:
                     - Publish
                     - Skip
                 drain:
-                  description: Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster.
+                  description: Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster. With Never, a reboot erases emptyDirs without asking.
                   type: string
                   enum:
                     - Auto
