@@ -2,74 +2,15 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
-import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
-import { labelledForm, labelledInventory } from '../../../internal/operations/export/inventory.ts';
-import { writerFor } from '../../../internal/rotation/keys/resources.ts';
-import { exportRevisions, objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
+import { labelledInventory } from '../../../internal/operations/export/inventory.ts';
+import { objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { CONFIG_MAP } from '../../../internal/store/kubernetes/objects.ts';
-import { cipherFingerprint, readLayout } from '../../../pkg/machineconfig/index.ts';
 import { aNewCa } from '../../builders/bundle.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
 import { aManagedCluster } from '../sample/managed-cluster.ts';
-
-const KEY = { targets: ['etcd-encryption'] };
-const ROTATE = 'cluster rotate --only etcd-encryption --yes';
-const exported = { recipients: [await identityToRecipient(await generateX25519Identity())] };
-
-async function anOwnCluster() {
-  const cluster = await aManagedCluster(0, 1, undefined, true);
-  const { client, wait } = cluster.management;
-  const policies = objectsOf(client, ROTATION_POLICY, CLUSTER.namespace);
-  const revisions = () => exportRevisions(client, CLUSTER).list();
-  const statusOf = async () => (await policies.get('keys')).status;
-  return {
-    ...cluster,
-    wait,
-    policies,
-    revisions,
-    /** The fingerprint of the key that encrypts new Secrets. */
-    writer: () => cipherFingerprint(writerFor(readLayout(cluster.world.planes()[0].config, 'cp1'), 'secrets')),
-    /** The keys that the age identity recovers from a snapshot. */
-    inSnapshots: async () =>
-      (await revisions()).flatMap(({ sealed }) => {
-        const { keys, attached, pending } = labelledInventory(sealed);
-        return [...keys, ...attached, ...pending];
-      }),
-    ready: async () => (await statusOf()).conditions.find(({ type }) => type === 'Ready'),
-    rotated: async () => (await statusOf())?.clusters[0]?.lastRuns.map(({ kind }) => kind) ?? [],
-    rotateKey: (keyRotation) =>
-      cluster.operations.create('key', {
-        spec: { clusterRef: { name: CLUSTER.name }, type: 'key-rotation', keyRotation: { ...KEY, ...keyRotation } },
-      }),
-  };
-}
+import { anOwnCluster, exported, KEY, ROTATE } from '../sample/own-cluster.ts';
 
 describe('a rotation of the encryption key by a controller in its own cluster', () => {
-  it('announces the wait, exits with 5 there, and continues after the printed command', async () => {
-    const cluster = await anOwnCluster();
-    const before = cluster.writer();
-    const plan = await cluster.ichor('cluster rotate --only etcd-encryption --dry-run');
-    expect(plan).toMatchObject({ code: 0, stdout: expect.stringMatching(/waits\s+before\s+Issuing/) });
-    // An export from before the rotation lacks the new key.
-    expect((await cluster.ichor('cluster bundle-export --to early.yaml')).code).toBe(0);
-
-    const stopped = await cluster.ichor(ROTATE);
-
-    expect(stopped).toMatchObject({ code: 5, stdout: expect.stringContaining('ichor cluster bundle-export') });
-    await cluster.wait(240_000);
-    const [{ status }] = await cluster.operations.list();
-    expect(status).toMatchObject({ phase: 'Paused', stage: 'Accepting', reason: 'AwaitingExport' });
-    expect(status.advice).toContain('spec.export.recipients');
-    expect(cluster.writer()).toBe(before);
-    expect((await cluster.ichor('operation explain')).stdout).toContain('ichor cluster bundle-export');
-
-    const [, printed] = /^\s*ichor (cluster bundle-export.*)$/m.exec(status.advice);
-    expect((await cluster.run(printed)).code).toBe(0);
-
-    expect(await cluster.ichor(ROTATE)).toMatchObject({ code: 0 });
-    expect(cluster.writer()).not.toBe(before);
-  });
-
   it('also announces the wait through a proxy, whose kubeconfig does not have the CA of the cluster', async () => {
     const { management, world, ichor } = await aManagedCluster();
     const data = { 'ca.crt': world.bundle.kubernetes.certificate.pem };
@@ -300,49 +241,6 @@ describe("a policy for the controller's own cluster", () => {
     await cluster.wait(300_000);
 
     expect(await cluster.rotated()).toEqual(['etcdEncryption']);
-  });
-
-  it.each(['before', 'during'])(
-    'keeps its export through a key rotation if a second one, made %s it, also asks for one',
-    async (when) => {
-      const cluster = await anOwnCluster();
-      const other = { recipients: [await identityToRecipient(await generateX25519Identity())] };
-      const wait = async () => {
-        await cluster.rotateKey({ awaitApproval: true });
-        await cluster.until('key', 'WaitingApproval');
-      };
-      if (when === 'during') await wait();
-      await cluster.policy({ export: exported, talosToken: { interval: '30d' } });
-      await cluster.wait(20_000);
-      const spec = { clusters: { names: [CLUSTER.name] }, export: other, bootstrapToken: { interval: '30d' } };
-      await cluster.policies.create('second', { spec });
-      const readers = async () => (await cluster.revisions()).map(({ sealed }) => labelledForm(sealed).recipients);
-      const seen = new Set(await readers());
-      if (when === 'before') await wait();
-
-      for (let look = 0; look < 30; look += 1) {
-        await cluster.wait(4_000);
-        for (const each of await readers()) seen.add(each);
-        const { conditions } = (await cluster.policies.get('second')).status;
-        expect(conditions.find(({ type }) => type === 'Ready').message).toContain('export of the policy keys');
-      }
-
-      expect(seen.size).toBe(1);
-    },
-  );
-
-  it("rotates the key although a second policy's export is refused", async () => {
-    const cluster = await anOwnCluster();
-    await cluster.policy({ export: exported, etcdEncryption: {} });
-    await cluster.wait(20_000);
-    const spec = { clusters: { names: [CLUSTER.name] }, export: exported, talosToken: { interval: '30d' } };
-    await cluster.policies.create('second', { spec });
-    await cluster.wait(20_000);
-
-    await cluster.policies.patch('keys', { spec: { etcdEncryption: { provider: 'aescbc' } } });
-    await cluster.wait(180_000);
-
-    expect([await cluster.rotated(), (await cluster.ready()).status]).toEqual([['etcdEncryption'], 'True']);
   });
 
   it('writes no revision, and needs no export, from a separate management cluster', async () => {
