@@ -25,6 +25,7 @@ export const RELEASES = [
   'a96cfd8b',
   '88ad189d',
   '5c4021a4',
+  '01578646',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

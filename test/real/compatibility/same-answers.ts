@@ -58,6 +58,7 @@ const COMMANDS_SINCE = {
   a96cfd8b: [],
   '88ad189d': [],
   '5c4021a4': [],
+  '01578646': [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */
