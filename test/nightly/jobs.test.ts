@@ -32,6 +32,13 @@ describe('the nightly jobs', () => {
     }
   });
 
+  it('give the typical cluster more time than it gives its own set-up', () => {
+    const { name, limitMs } = [...jobs.values()].flat().find((step) => step.name.includes('typical-cluster'));
+    const [setUp] = read(name).match(/(?<=^ {4}\}, )[\d_]+/m);
+
+    expect(limitMs).toBeGreaterThan(Number(setUp.replaceAll('_', '')));
+  });
+
   it('are all in the workflow', () => {
     const scheduled = Object.values(parse(read('.github/workflows/nightly.yaml')).jobs).flatMap(
       ({ strategy, steps }) => strategy?.matrix.job ?? steps.at(-1).run.split(' ').at(-1),

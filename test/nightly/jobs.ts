@@ -8,6 +8,8 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const LIMIT_MS = 45 * 60_000;
 /** An emulated VM may take an hour to start, and its tests almost another. */
 const VM_LIMIT_MS = 120 * 60_000;
+/** This file has taken 52 minutes, and allows its own set-up 90. */
+const TYPICAL_CLUSTER = { name: 'test/e2e/typical-cluster.test.ts', limitMs: 120 * 60_000 };
 const TALOS_JOBS = 4;
 
 /** The files of `npm run test:real` that use no program of Kubernetes, so that a newer one would tell nothing new. */
@@ -27,7 +29,9 @@ export function jobsWith(search: SearchOptions): Map<string, Step[]> {
   const onKubernetes = filesOf('real').filter(
     ({ name }) => !WITHOUT_KUBERNETES.some((each) => matchesGlob(name, each)),
   );
-  const onTalos = filesOf('nightly');
+  const onTalos = filesOf('nightly').map((step) =>
+    step.name === TYPICAL_CLUSTER.name ? { ...step, ...TYPICAL_CLUSTER } : step,
+  );
   return new Map([
     ['search', [...filesOf('search'), ...searches(search)]],
     ['enumeration', filesOf('enumeration')],
