@@ -27,6 +27,22 @@ jobs:
           cache: ci
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
 
+  # Two parts of the nightly tier. In .ci/run, no real cluster has more than one etcd member.
+  extended:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      ICHOR_CACHE: /var/tmp/ichor
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/real-components
+        with:
+          cache: ci
+      - run: npm exec -c 'vitest run test/simulation/extended'
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/install
+      - run: sudo --preserve-env env "PATH=$PATH" npm run tools
+      - run: sudo --preserve-env env "PATH=$PATH" npm exec -c 'vitest run test/e2e/own-leak-response.test.ts'
+
   build:
     runs-on: ubuntu-24.04
     container: node:26-bookworm
@@ -47,7 +63,7 @@ jobs:
 
   # The only job that can write. It runs no code from the repository or its dependencies.
   publish:
-    needs: [test, build]
+    needs: [test, extended, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

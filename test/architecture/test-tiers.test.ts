@@ -56,4 +56,15 @@ describe('the test tiers', () => {
     expect(jobs.publish.needs).toContain('test');
     expect(jobs.publish.if).toBeUndefined();
   });
+
+  it.each(['test/simulation/extended', 'test/e2e/own-leak-response.test.ts'])(
+    'include the nightly %s before a release is published',
+    (path) => {
+      const { jobs } = parse(read('.github/workflows/release.yaml'));
+
+      expect(globSync(path, { cwd: ROOT })).toHaveLength(1);
+      expect(jobs.extended.steps).toContainEqual({ run: expect.stringContaining(`'vitest run ${path}'`) });
+      expect(jobs.publish.needs).toContain('extended');
+    },
+  );
 });
