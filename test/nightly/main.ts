@@ -20,7 +20,7 @@ async function commit(): Promise<string> {
 }
 
 const [job = '', ...words] = process.argv.slice(2);
-const { SEED, SEARCH_SECONDS, NIGHTLY_RESULTS } = process.env;
+const { SEED, SEARCH_SECONDS, NIGHTLY_RESULTS, NIGHTLY_ANY_COMMIT } = process.env;
 const seconds = Number(SEARCH_SECONDS || 600);
 if (!(seconds > 0 && seconds <= 86_400)) refuse(`SEARCH_SECONDS: found "${SEARCH_SECONDS}"; expected 1 to 86400`);
 
@@ -39,6 +39,7 @@ await takingDown(async ({ signal, keep }) => {
   const running = runSteps(steps, {
     results: NIGHTLY_RESULTS || join(cacheDirectory(), 'nightly-results.txt'),
     commit,
+    anyCommit: NIGHTLY_ANY_COMMIT === '1',
     // The simulations start no cluster, and may lack the right to remove one.
     removeClusters: ['search', 'enumeration'].includes(job) ? async () => undefined : teardown,
     signal,

@@ -17,8 +17,15 @@ async function aRunner() {
   const read = (name: string) => (existsSync(at(name)) ? readFileSync(at(name), 'utf8') : '');
   const stop = new AbortController();
   const removeClusters = vi.fn(async () => undefined);
-  const around = { results: at('results'), commit: async () => 'abc12345', removeClusters, signal: stop.signal };
+  const around = {
+    results: at('results'),
+    commit: async () => 'abc12345',
+    anyCommit: false,
+    removeClusters,
+    signal: stop.signal,
+  };
   return {
+    around,
     at,
     read,
     stop,
@@ -50,8 +57,35 @@ describe('the nightly runner', () => {
     expect(read('ran')).toBe('a b c b a b c ');
   });
 
-  it('resumes from results that were pasted from a note, and goes by the last line of each step', async () => {
-    const { step, run, read, at, outcomes } = await aRunner();
+  it('runs a step again that passed on another commit', async () => {
+    const { step, run, read, at } = await aRunner();
+    writeFileSync(at('results'), 'passed 5s 0123abcd a\npassed 5s abc12345 b\n');
+
+    expect(await run(step('a', 'false'), step('b'))).toBe(false);
+
+    expect(read('ran')).toBe('a ');
+  });
+
+  it.each(['abc12345-dirty', 'unknown'])('runs a step each time while the commit is %s', async (commit) => {
+    const { step, run, read, around } = await aRunner();
+    around.commit = async () => commit;
+
+    expect([await run(step('a')), await run(step('a'))]).toEqual([true, true]);
+
+    expect(read('ran')).toBe('a a ');
+  });
+
+  it('does not pass on the results of another commit if it is interrupted', async () => {
+    const { step, run, at, stop } = await aRunner();
+    writeFileSync(at('results'), 'passed 5s 0123abcd a\n');
+    stop.abort();
+
+    expect(await run(step('a'))).toBe(false);
+  });
+
+  it('resumes on request from pasted results of any commit, and goes by the last line of each step', async () => {
+    const { step, run, read, at, outcomes, around } = await aRunner();
+    around.anyCommit = true;
     const note = [
       'So far:',
       '```',
