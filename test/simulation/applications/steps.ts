@@ -17,7 +17,8 @@ export async function renewTokens(
   const { site } = session;
   for (const app of site.apps.filter(usesStaleToken)) {
     const step = stepIn(description, app);
-    if (stopsIn(step).length > 0 && !app.pods.some(isSick)) await restartContainers(site, app, step);
+    if (names(step, app) && stopsIn(step).length > 0 && !app.pods.some(isSick))
+      await restartContainers(site, app, step);
     else if (!names(message, app) && app.pods.some((pod) => protectedDataOf(session.scene, pod).length > 0)) {
       // Ichor has not asked for this restart, as for a cached token of the new key, so the owner chooses the way.
       for (const pod of livePods(app))
