@@ -3,7 +3,7 @@ import { type HasRole, type PodGroup, parseTime } from '../../../pkg/kube/index.
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
-import { oldTokenUseOf, pluginHabitOf } from '../../rotation/keys/old-token-use.ts';
+import { oldTokenUseOf, pluginHabitOf, usesOldTokenAfterRestart } from '../../rotation/keys/old-token-use.ts';
 import { needsStorageReports } from '../../rotation/reboot/reporters.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
 import { hasAnySkip, isSkippedIn } from '../../rotation/workloads/skip.ts';
@@ -55,7 +55,8 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
   const obstacle = loss ?? declared?.obstacle;
   const usual = (loss ? undefined : procedureOf(signs, system !== undefined)) ?? (obstacle ? 'fix-first' : undefined);
   const dataPods = podsWithData(pods, declared, evidence.listings);
-  const procedure = dataPods.length > 0 ? procedureWithData(usual) : usual;
+  const procedure =
+    dataPods.length > 0 && !usesCopiedToken(pods, evidence, question) ? procedureWithData(usual) : usual;
   const isSilent =
     (isOnDataPath || isCsiPlugin(procedure)) &&
     traits.every(({ createdAt }) => loggedSince <= Math.max(createdAt + CLOCKS_APART_MS, question.now - SILENCE_MS)) &&
@@ -75,6 +76,14 @@ export function factsOf(pods: PodGroup, evidence: Evidence, question: Question, 
     ...(isSilent && isCsiPlugin(procedure) && { isSilent }),
     ...(traits.every((each) => isOwnPod(evidence.ownPod, each)) && { isOwnPod: true }),
   };
+}
+
+/** Whether a restart in place has not helped, because a pod uses the token that its init container copied. */
+function usesCopiedToken(pods: PodGroup, { callers }: Evidence, { operation, change }: Question): boolean {
+  if (change !== 'key') return false;
+  const signingSince = parseTime(operation.status.keyRotation?.signingSince);
+  const traits = pods.traits.filter(({ initialisedAt }) => initialisedAt !== undefined);
+  return callers.tokenPodsOf({ ...pods, traits }).some((pod) => usesOldTokenAfterRestart(pod, signingSince));
 }
 
 function skipOf(

@@ -15,11 +15,20 @@ const ROUNDING_MS = 2_000;
 /** How long after a renewal the logs get to show that a plugin which is calling keeps its old token. */
 const PLUGIN_WATCH_MS = OVERLAP_MS + TOKEN_REREAD_MS;
 
+/** The kubelet replaces the usual token within its lifetime. */
+const RENEWED_WITHIN_MS = 3_600_000;
+
 /** Judges the pods of one workload. Every API server signs with the new key from `signingSince`. */
 export function oldTokenUseOf(pods: readonly TokenPod[], signingSince = Infinity): OldTokenUse | undefined {
   const uses = pods.flatMap((pod) => pod.programs.flatMap((program) => oldUsesOf(program, pod, signingSince)));
   if (uses.length === 0) return undefined;
   return { lastAt: Math.max(...uses.map(({ lastAt }) => lastAt)), isKept: uses.some(({ isKept }) => isKept) };
+}
+
+/** Whether a pod uses an old token, although its containers started after the kubelet had replaced the file. */
+export function usesOldTokenAfterRestart(pod: TokenPod, signingSince = Infinity): boolean {
+  const isRestarted = pod.startedAt >= Math.min(pod.renewedAt, signingSince + RENEWED_WITHIN_MS);
+  return isRestarted && oldTokenUseOf([pod], signingSince) !== undefined;
 }
 
 function oldUsesOf({ tokens }: Program, { startedAt, renewedAt }: TokenPod, signingSince: number): OldTokenUse[] {

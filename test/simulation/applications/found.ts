@@ -278,6 +278,14 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     ],
     { seed: 270_108_002, mishap: { what: 'failed-repair', stage: 'Done', seconds: 170 }, onBlock: 'skip' },
   ),
+  "the owner's restart in place leaves a client on an init container's copy of the token": aScenario(
+    '1+0',
+    `${KEY} --restart-policy rolling`,
+    {
+      ...{ kind: 'StatefulSet', strategy: 'OnDelete', emptyDir: 'db', initSeconds: 2 },
+      containers: [[{ ...READS_ONCE, calls: 'poll', every: 15, usesCopy: true }]],
+    },
+  ),
   'a workload on a single node does not return': aScenario(
     '1+0',
     REBOOTS,
