@@ -4,9 +4,9 @@ import { STORAGE_REASONS } from './key-storage.ts';
 /** The status reasons that only key rotations report, each with what the operator can do about it. */
 export const KEY_REASONS = {
   KeyOverlapUnsupported:
-    'Talos before 1.14 cannot use an old and a new key at the same time. Upgrade every control plane to Talos 1.14 or later with talosctl upgrade.',
+    'Talos before 1.14 cannot use an old and a new key at the same time. Upgrade every control plane to Talos 1.14 or later with talosctl -n ADDRESS upgrade.',
   KubernetesUnsupported:
-    'Every API server must run the same Kubernetes version, 1.34 or later. Run or finish talosctl upgrade-k8s, then start again.',
+    'Every API server must run the same Kubernetes version, 1.34 or later. Run or finish talosctl -n ADDRESS upgrade-k8s, then start again.',
   KeyConflict:
     'The encryption configs cannot be combined safely, or the requested key cannot be used. Fix what the message names. Never rename a key: its name is part of every object that it encrypted.',
   KmsPluginMissing:

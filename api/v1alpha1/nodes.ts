@@ -150,9 +150,9 @@ export const NODE_DESCRIPTIONS = {
 /** Reasons that concern single nodes. */
 export const NODE_REASONS = {
   StateUnhealthy:
-    'The node cannot write its STATE partition, so it would lose a new config at its next boot. Check talosctl get volumestatus STATE, and repair or replace the node.',
+    'The node cannot write its STATE partition, so it would lose a new config at its next boot. Check talosctl -n NODE get volumestatus STATE, and repair or replace the node.',
   UpgradeStaged:
-    'A Talos upgrade is waiting for the next boot of this node. Reboot the node yourself to finish the upgrade, or cancel it with talosctl meta delete 0x07.',
+    'A Talos upgrade is waiting for the next boot of this node. Reboot the node yourself to finish the upgrade, or cancel it with talosctl -n NODE meta delete 0x07.',
   TimeServerUnreachable:
     'After a boot, Talos starts etcd and the kubelet only when a time server has answered. Fix NTP, or set a bootTimeout in the time settings of the machine config. Ichor checks again every minute. On an IPv6-only node this can be a false alarm, because the check in Talos tries one address of each server and prefers IPv4: add a time server by its IPv6 address.',
   AwaitingStorage: `Before a reboot, Ceph and Longhorn must be as healthy as they were before the first. Let them recover, or repair what the message names. To reboot anyway, ${CLAUSES.ignoreStorage.cli}.`,

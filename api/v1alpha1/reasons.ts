@@ -24,7 +24,7 @@ export const REASONS = {
   ConfigurationRefused:
     'The machine config of a node has a problem that would stop the rotation later. Fix the field named in the message. Nothing was changed.',
   ClocksDisagree:
-    'The clocks of a node and this host differ, so new certificates would not be valid yet on one of them. Compare them with talosctl time, fix the wrong one and start again.',
+    'The clocks of a node and this host differ, so new certificates would not be valid yet on one of them. Compare them with talosctl -n NODE time, fix the wrong one and start again.',
   RecordLost:
     'The rotation record is missing or was modified. Restore the original. If it is lost, import the cluster from its nodes into a new directory, and follow the advice of that command.',
   ForeignOperation: 'Another operation is in progress on this cluster. Wait for it to finish, or abort it.',
@@ -47,11 +47,12 @@ export const REASONS = {
     'No Kubernetes API server is reachable. Check the route, VPN or proxy between Ichor and the cluster, and then the control planes. The rotation continues when one responds.',
   // Reasons from the health checks before a node is changed.
   EtcdNotWhole:
-    'etcd is unhealthy. Power on the node named in the message, or fix its member; Ichor restarts nothing until then.',
-  EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl etcd alarm disarm.',
-  EtcdPkiNotLoaded: 'The node has not loaded the etcd certificates for this stage. Check its log with talosctl dmesg.',
+    'etcd is unhealthy, and Ichor restarts nothing until it has recovered. Check it with talosctl -n NODE service etcd and talosctl -n NODE logs etcd. A member is also unhealthy while most members are down.',
+  EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl -n NODE etcd alarm disarm.',
+  EtcdPkiNotLoaded:
+    'The node has not loaded the etcd certificates for this stage. Check its log with talosctl -n NODE dmesg.',
   ApiServerNotReady:
-    'kube-apiserver is not ready on a control plane. Find its container with talosctl containers -k, and read its log with talosctl logs -k ID.',
+    'kube-apiserver is not ready on a control plane. Find its container with talosctl -n NODE containers -k, and read its log with talosctl -n NODE logs -k ID.',
   NodeNotReady:
     'A Node is not Ready. Check it with kubectl describe node. If it is Ready there, compare its clock with the clock of this host.',
   ControlPlaneCordoned:
@@ -67,7 +68,7 @@ export const REASONS = {
   RecordWritten: 'The new CAs or keys are stored. No node has been changed yet.',
   ApplyingConfiguration: 'Ichor is applying the config for this stage to a node.',
   ProvingMachine:
-    'Ichor is verifying that a node uses its new config. If this persists, check the component named in the message, and read talosctl logs controller-runtime.',
+    'Ichor is verifying that a node uses its new config. If this persists, check the component named in the message, and read talosctl -n NODE logs controller-runtime.',
   StageProved: 'This stage is verified on every node.',
   RollingControlPlanes: 'Control planes are rebooted one at a time, with a health check before each.',
   CordoningControlPlane: 'A control plane is being prepared for its reboot.',

@@ -108,7 +108,7 @@ export const ROTATION_REASONS = {
   RevokingToken: 'Ichor deletes the Secret of the old bootstrap token. Running kubelets do not use it.',
   JoinSecretUnsupported: `This cluster cannot rotate the target now. Do what the message says, or ${CLAUSES.omitTarget.cli}.`,
   MeshDown:
-    'A KubeSpan tunnel is down. Before a trial of the cluster identity, fix it: see talosctl get kubespanpeerstatuses. During a trial, wait: unless the tunnels come back, Talos restores the old identity after three minutes.',
+    'A KubeSpan tunnel is down. Before a trial of the cluster identity, fix it: see talosctl -n NODE get kubespanpeerstatuses. During a trial, wait: unless the tunnels come back, Talos restores the old identity after three minutes.',
   RestartingApid:
     'Ichor restarts apid to end connections that were opened under the old Talos CA. The Talos API of the node is unavailable for a few seconds.',
   NodeNotApproved:

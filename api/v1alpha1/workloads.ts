@@ -105,5 +105,5 @@ export const WORKLOAD_REASONS = {
   RestartingKubelet:
     'Ichor restarts a kubelet so that it starts the new kube-apiserver sooner. Workloads keep running.',
   VirtualIpLost:
-    'A control plane gave up the Talos virtual IP, and none has taken it. On Hetzner Cloud or Equinix Metal, put a valid API token in the config of every control plane. Otherwise read talosctl logs controller-runtime on one of them. Ichor continues when the address has a holder, or is no longer in any config.',
+    'A control plane gave up the Talos virtual IP, and none has taken it. On Hetzner Cloud or Equinix Metal, put a valid API token in the config of every control plane. Otherwise read their logs with talosctl -n NODE logs controller-runtime. Ichor continues when the address has a holder, or is no longer in any config.',
 } as const satisfies Record<string, string>;

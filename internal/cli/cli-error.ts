@@ -103,7 +103,7 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   if (isClockError(error))
     return 'Check the time on this host first, then on the node. Fix the wrong clock and try again.';
   if (isValidityError(error)) {
-    return 'A certificate has expired or is not valid yet. Compare the clock of this host with talosctl time. If it is right, renew the credentials with: ichor cluster credentials';
+    return 'A certificate has expired or is not valid yet. Compare the clock of this host with talosctl -n ADDRESS time. If it is right, renew the credentials with: ichor cluster credentials';
   }
   if (isWrongNameError(error))
     return 'The CA matches this node. Change the endpoint in the talosconfig, or the names in the certificate.';

@@ -9,9 +9,11 @@ import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
-import { CHECK_ROUTE, isOutOfReach } from '../rotation/remedies/nodes.ts';
+import { CHECK_ROUTE, isOutOfReach, REACH_CONTROL_PLANE } from '../rotation/remedies/nodes.ts';
+import { fix } from '../rotation/remedies/remedy.ts';
 import { explainedText, hasCause } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { addressesOf, quorumAdvice } from './recovery/component-advice.ts';
 import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
 import { componentsDuring } from './status/components.ts';
@@ -48,11 +50,17 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
   ];
 }
 
+/** The status's advice for a lost quorum. No Node is listed then, which looks as if no control plane answered. */
+async function forLostQuorum({ machines }: Observation, live: Live): Promise<string | undefined> {
+  const assessed = machines.length > 0 ? undefined : await assessCluster(live, live.view).catch(() => undefined);
+  return assessed && quorumAdvice(assessed.compared);
+}
+
 /** The advice for a wait while no node can be read. Nothing is then known about the list of nodes. */
-function withRouteFirst(explanation: Explanation, { machinesIncomplete }: Observation): Explanation {
+function routeAdvice(explanation: Explanation, { machinesIncomplete }: Observation): string {
   const own = explanation.reason === 'MachineListIncomplete' ? '' : ` ${explanation.advice}`;
   const advice = `${CHECK_ROUTE} Then check that the control planes and their API servers are running.${own}`;
-  return { ...explanation, advice: withProxyAdvice(advice, machinesIncomplete) };
+  return withProxyAdvice(advice, machinesIncomplete);
 }
 
 /**
@@ -61,7 +69,12 @@ function withRouteFirst(explanation: Explanation, { machinesIncomplete }: Observ
  */
 function withFaultFirst(explanation: Explanation, observation: Observation): Explanation {
   if (explanation.state === 'blocked') return explanation;
-  const { etcd = [], notReady, silentApiServers = [] } = componentsDuring(observation, observation.operation);
+  const {
+    etcd = [],
+    notReady,
+    silentApiServers = [],
+    addresses,
+  } = componentsDuring(observation, observation.operation);
   const servers = [...notReady, ...silentApiServers];
   const faults = [
     ...etcd.map(({ message }) => message),
@@ -69,7 +82,13 @@ function withFaultFirst(explanation: Explanation, observation: Observation): Exp
   ];
   if (faults.length === 0) return explanation;
   const own = explanation.advice === NOTHING_TO_DO ? '' : ` ${explanation.advice}`;
-  const advice = `${faults.join('. ')}. No restart explains that, so read its log with talosctl logs.${own}`;
+  const sick = etcd.flatMap(({ node }) => node ?? []);
+  const nodes = addressesOf(sick.length > 0 ? sick : servers.map(({ name }) => name), addresses);
+  const how =
+    sick.length > 0
+      ? `read its log with talosctl -n ${nodes} logs etcd`
+      : `find its container with talosctl -n ${nodes} containers -k, and read its log with talosctl -n ${nodes} logs -k ID`;
+  const advice = `${faults.join('. ')}. No restart explains that, so ${how}.${own}`;
   return { ...explanation, advice };
 }
 
@@ -104,11 +123,15 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
     const observation = await live.view.observe(await asHurried(live.store, operation));
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
     const own = reportedRemedies(decision, observation);
-    const remedies = own && (await withStoreFirst(own, live));
+    const quorum = await forLostQuorum(observation, live);
+    const remedies = (own && (await withStoreFirst(own, live)))?.map((each) =>
+      quorum !== undefined && each.description === REACH_CONTROL_PLANE ? fix(quorum) : each,
+    );
     const reported = { ...decision, ...explainedText(decision, observation, own) };
-    const explanation = withFaultFirst(explain(operation, reported, remedies), observation);
+    const explanation = withFaultFirst(explain(operation, reported, remedies, observation.machines), observation);
     const isLost = remedies === undefined && hasCause(reported) && isOutOfReach(observation);
-    return { explanation: isLost ? withRouteFirst(explanation, observation) : explanation, source: { looked: 'now' } };
+    const advice = isLost ? (quorum ?? routeAdvice(explanation, observation)) : explanation.advice;
+    return { explanation: { ...explanation, advice }, source: { looked: 'now' } };
   } catch (error) {
     const problem = messageOf(error);
     return { explanation: explain(operation), source: { looked: 'stored', problem } };

@@ -33,6 +33,6 @@ export function unsavedConfig(
 ): string | undefined {
   if (keptDigest === configDigest) return undefined;
   return keptDigest === UNKNOWN_DIGEST
-    ? `${node} may be running a trial config: it has had one (--mode try) since its last boot, and Talos does not show whether it was rolled back. After the trial, apply the config that you want with talosctl apply-config, even if it is unchanged`
+    ? `${node} may be running a trial config: it has had one (--mode try) since its last boot, and Talos does not show whether it was rolled back. After the trial, apply the config that you want with talosctl -n ADDRESS apply-config --file FILE, even if it is unchanged`
     : `${node} has a staged or trial config: its saved config differs from the running one`;
 }

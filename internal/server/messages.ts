@@ -191,7 +191,7 @@ function standingWith(
   stop: Stop | undefined,
   nodes: readonly NodeOverview[],
 ): Standing & { readonly isNodeDown?: boolean } {
-  const standing = operationStanding(operation, stop);
+  const standing = operationStanding(operation, stop, nodes);
   // The engine watches the nodes at the hand-off, and a blocked operation has its remedies.
   const isSilent =
     ['Running', 'Abandoning', 'ActionRequired'].includes(standing.state) && standing.reason !== 'AwaitingCredentials';

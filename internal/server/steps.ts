@@ -13,7 +13,7 @@ export function commandWords(command: string, selection: Selection): string {
 
 /** The name of a command that works on an existing cluster, and the rest of its sentence up to the next command. */
 const MENTION =
-  /\bichor ((?:cluster (?!import|register)|operation |config |etcd (?:backup )?)[a-z-]+)((?:(?!\.\s|\bichor ).)*)/g;
+  /\bichor ((?:cluster (?!import|register)|operation |config |etcd (?:backup )?)[a-z-]+)((?:(?!\.\s|\b(?:ichor|talosctl) ).)*)/g;
 
 /** Makes the commands in a sentence select the cluster, because a browser has no working directory to imply it. */
 export function withSelection(text: string, selection: Selection): string {

@@ -30,6 +30,6 @@ export function throughProxy(
 
 /** The same for the proxy of a talosconfig. A kubeconfig that has the cluster overrides the Kubernetes half. */
 export function throughTalosProxy(url: string | undefined, talosconfig: string): ClusterAccess {
-  const wayOut = 'to bypass it for Kubernetes, get a kubeconfig without a proxy from talosctl kubeconfig';
+  const wayOut = 'to bypass it for Kubernetes, get a kubeconfig without a proxy from talosctl -n ADDRESS kubeconfig';
   return throughProxy(url, talosconfig, `${talosconfig}; ${wayOut}`);
 }

@@ -35,12 +35,12 @@ describeReal('a cluster whose identity could be guessed', { loopback: true }, ()
     await offerBackup(offer, { value: { lastBackupAt: null, outages: [{}] } }, {}, { store, clock });
 
     expect(backup.code).toBe(4);
-    expect(backup.stderr).toMatch(/cluster\.secret.*talosctl etcd snapshot.*--only cluster-identity/s);
+    expect(backup.stderr).toMatch(/cluster\.secret.*talosctl -n ADDRESS etcd snapshot.*--only cluster-identity/s);
     expect(backup.stderr).toContain(`ichor cluster rotate --only cluster-identity --dir ${folder.path}\n`);
     const plan = await runInProcess(['cluster', 'rotate', '--only', 'talos-token', '--dry-run'], options);
     const afterwards = afterBundleChange(await readBundleFacts(store));
     for (const advice of [plan.stdout, JSON.stringify(afterwards)]) {
-      expect(advice).toContain('talosctl etcd snapshot');
+      expect(advice).toContain('talosctl -n ADDRESS etcd snapshot');
       expect(advice).not.toContain('etcd backup now');
     }
     expect(offer).not.toHaveBeenCalled();

@@ -5,10 +5,12 @@ it.each([
   [
     'Check etcd on cp1, cp2 with «talosctl -n 192.0.2.1,192.0.2.2 service etcd» and «talosctl -n 192.0.2.1,192.0.2.2 logs etcd».',
   ],
-  ['Find its container with «talosctl -n fd00::1 containers -k», and read its log with «talosctl logs -k ID».'],
+  [
+    'Find its container with «talosctl -n fd00::1 containers -k», and read its log with «talosctl -n fd00::1 logs -k ID».',
+  ],
   ['Reboot cp1 with «talosctl reboot --nodes 192.0.2.1», so that its services load their keys.'],
-  ['Compare «talosctl etcd members» with the control planes. Remove it with talosctl etcd remove-member.'],
-  ['Otherwise read «talosctl logs controller-runtime» on one of them.'],
+  ['Compare «talosctl -n cp1 etcd members» with the control planes. Remove it with talosctl etcd remove-member.'],
+  ['Otherwise read talosctl logs controller-runtime on one of them, or run talosctl -n NODE dmesg.'],
   ["Use «ichor operation retire-node --dir '/my prod. It'\\''s on' --node cp2.example», adding --replace to wait."],
   ['If w1 is gone for good, run «kubectl delete node w1».'],
   ['Delete the old pod («kubectl -n db delete pod on-call-0»), which stops it.'],

@@ -8,13 +8,9 @@ const ARGUMENT = String.raw`(?!\(|(?<!-n )(?:${PROSE})\b[\s.,;:])(?:'[^']*'|\\.|
 
 const COMMAND = new RegExp(String.raw`\b(?:talosctl|kubectl|ichor operation retire-node)(?: ${ARGUMENT})+`, 'g');
 
-/**
- * The commands that can be pasted. One that changes a node must name it, because talosctl would otherwise change the
- * default nodes of the user's talosconfig.
- */
+/** The commands that can be pasted. talosctl needs a node, and a word in capitals only stands for one. */
 const USABLE = [
-  /^talosctl (?:.* )?(?:-n|--nodes) /,
-  /^talosctl (?:containers|dmesg|get|logs|time|etcd (?:members|alarm))\b/,
+  /^talosctl (?:.* )?(?:-n|--nodes) (?![A-Z]+\b)/,
   /^kubectl (?:-n|annotate|delete|get|label|uncordon) /,
   /^ichor .* --node /,
 ];

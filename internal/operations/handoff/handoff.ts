@@ -99,7 +99,7 @@ export async function issueCredentials(
   // Ichor does not shorten the certificate, because it must last until the end of the rotation, however late that is.
   if (credentials.outlivesSetting) {
     options.say(
-      'note: the new kubeconfig is valid for a year, which exceeds cluster.adminKubeconfig.certLifetime. After the rotation, delete it and run: talosctl kubeconfig',
+      `note: the new kubeconfig is valid for a year, which exceeds cluster.adminKubeconfig.certLifetime. After the rotation, delete it and run: talosctl -n ${planes[0]?.address ?? 'ADDRESS'} kubeconfig`,
     );
   }
   const texts = {

@@ -138,7 +138,7 @@ function checkNode(
       throw new OperationError(
         'refused',
         `${machine} may be running a config applied with --mode try; on Talos ${tag} a dry run would cancel its rollback`,
-        'Let the trial end, apply the config that you want with talosctl apply-config, and run the dry run again.',
+        `Let the trial end, apply the config that you want with talosctl -n ${node.address} apply-config --file FILE, and run the dry run again.`,
       );
     }
     const active = (await client.configuration('active')).config.expose();

@@ -1,19 +1,28 @@
 import { adviceFor } from '../../../api/v1alpha1/index.ts';
 import { someNames } from '../../rotation/names.ts';
-import type { Compared } from '../status/facts.ts';
+import type { Compared, Components } from '../status/facts.ts';
 
 export const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 
-const MEMBERSHIP =
-  "Compare talosctl etcd members with the control planes. Let a new one finish joining. If a member's machine is gone for good, remove the member with talosctl etcd remove-member.";
+/** The command that removes an etcd member, aimed at a control plane that answers and is not among those `gone`. */
+export function removeMember(compared: Compared, gone: readonly string[] = []): string {
+  return `talosctl -n ${anyPlane(compared, gone)} etcd remove-member MEMBER_ID`;
+}
+
+function anyPlane({ controlPlanes, addresses }: Compared, gone: readonly string[] = []): string {
+  return controlPlanes.flatMap((name) => (gone.includes(name) ? [] : (addresses?.get(name) ?? [])))[0] ?? 'ADDRESS';
+}
 
 /** What to do about a fault of etcd, or about a label that makes its members differ from the control planes. */
 export function etcdAdvice(compared: Compared): string | undefined {
   const { etcd = [], wrongLabels = [], unreadPlanes = [], incomplete, addresses } = compared;
   if (etcd.length === 0) return wrongLabels[0]?.cure;
   const sick = etcd.flatMap(({ kind, node }) => (kind === 'member' && node ? [node] : []));
-  if (sick.length === 0) return etcd.some(({ kind }) => kind === 'alarm') ? adviceFor('EtcdAlarm') : MEMBERSHIP;
+  if (sick.length === 0)
+    return etcd.some(({ kind }) => kind === 'alarm')
+      ? adviceFor('EtcdAlarm').replace('-n NODE', `-n ${anyPlane(compared)}`)
+      : `Compare talosctl -n ${anyPlane(compared)} etcd members with the control planes. Let a new one finish joining. If a member's machine is gone for good, remove the member with ${removeMember(compared)}.`;
   const nodes = addressesOf(sick, addresses);
   return [
     unreadPlanes.length > 0 &&
@@ -24,6 +33,11 @@ export function etcdAdvice(compared: Compared): string | undefined {
   ]
     .filter(Boolean)
     .join(' ');
+}
+
+/** The same, but only if etcd has lost its quorum. */
+export function quorumAdvice(compared: Compared): string | undefined {
+  return compared.etcd?.some(({ kind }) => kind === 'quorum') ? etcdAdvice(compared) : undefined;
 }
 
 /** What to do about an API server that is not ready or does not answer, if there is one. */
@@ -44,6 +58,7 @@ export function apiServerAdvice({
   return `Check kube-apiserver on ${someNames(names)}. Find its container with talosctl -n ${nodes} containers -k, and read its log with talosctl -n ${nodes} logs -k ID.`;
 }
 
-function addressesOf(nodes: readonly string[], addresses: Compared['addresses']): string {
+/** The value of `-n` for these nodes. */
+export function addressesOf(nodes: readonly string[], addresses: Components['addresses']): string {
   return nodes.map((name) => addresses?.get(name) ?? name).join(',');
 }

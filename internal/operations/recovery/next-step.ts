@@ -11,7 +11,7 @@ import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts'
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
-import { isLeakResponse } from '../../rotation/queue.ts';
+import { isBlocked, isLeakResponse } from '../../rotation/queue.ts';
 import { CHECK_ROUTE } from '../../rotation/remedies/nodes.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
@@ -24,14 +24,11 @@ import { followable } from '../admission/ways-out.ts';
 import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
 import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
-import { apiServerAdvice, etcdAdvice, STALE_SERVICES } from './component-advice.ts';
+import { apiServerAdvice, etcdAdvice, quorumAdvice, removeMember, STALE_SERVICES } from './component-advice.ts';
 import { powerOn, powerOnFor, withLoss } from './down-nodes.ts';
 import { outdatedStep } from './outdated-store.ts';
 
 const NO_ANSWER = `No node answers. ${CHECK_ROUTE} Then check the cluster's Talos endpoints, that the control planes are running, and that their TCP port 50000 is open.`;
-
-const PLANE_GONE =
-  'If a node is gone for good, delete its Node. For a control plane, first remove its member with talosctl etcd remove-member.';
 
 /**
  * The next step for a cluster's findings: the most urgent action that Ichor would allow now, or an allowed step that
@@ -122,8 +119,10 @@ function underWayStep(facts: Facts, operation: TalosOperation, nodes: Compared):
   const down = remedies.some(({ action }) => action === 'power-on')
     ? undefined
     : powerOnFor(operation, reach, facts.clock.now());
-  if (down === undefined) return step;
-  return { advice: nodes.isUnreachable ? fix(NO_ANSWER) : down };
+  if (down !== undefined) return { advice: nodes.isUnreachable ? fix(NO_ANSWER) : down };
+  // Without a quorum, neither waiting nor resuming helps. A blocked operation has its own remedies.
+  const etcd = isBlocked(operation) ? undefined : quorumAdvice(nodes);
+  return etcd ? { advice: fix(etcd) } : step;
 }
 
 /**
@@ -150,8 +149,7 @@ function handOffStep(facts: Facts, operation: TalosOperation, nodes: Compared): 
 function operationStep(facts: Facts, operation: TalosOperation): AdvisedStep {
   const { metadata, status } = operation;
   const { state, remedies } = operationStanding(operation);
-  const isBlocked = ['Blocked', 'Refused'].includes(state);
-  const remedy = remedies[0] ?? (isBlocked ? fix(adviceFor(status.reason)) : undefined);
+  const remedy = remedies[0] ?? (['Blocked', 'Refused'].includes(state) ? fix(adviceFor(status.reason)) : undefined);
   return remedy === undefined ? toFinish(facts, operation) : { advice: { ...remedy, operation: metadata.name } };
 }
 
@@ -175,7 +173,9 @@ async function nodeWork(facts: Facts, nodes: Compared): Promise<NextStep> {
   const server = apiServerAdvice(nodes);
   if (server !== undefined) return fix(server);
   const ifGone = (names: readonly string[]): string =>
-    names.some((name) => controlPlanes.includes(name)) ? PLANE_GONE : 'If a node is gone for good, delete its Node.';
+    names.some((name) => controlPlanes.includes(name))
+      ? `If a node is gone for good, delete its Node. For a control plane, first remove its member with ${removeMember(nodes, names)}.`
+      : 'If a node is gone for good, delete its Node.';
   const unready = notReady.map(({ name }) => name);
   if (unready.length > 0) return fix(`Make ${someNames(unready)} Ready. ${ifGone(unready)}`);
   if (incomplete !== undefined) return fix(`Fix the list of nodes: ${incomplete}. ${STALE_SERVICES}`);

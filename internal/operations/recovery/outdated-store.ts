@@ -64,7 +64,7 @@ function otherBundleStep(targets: readonly Target[], unordered: readonly Target[
   if (!isUnordered(targets, unordered)) return follow;
   const printed = targets.includes('talos') ? ` ${PRINTED_TALOSCONFIG}` : '';
   const restore = fix(
-    'Save the config of each control plane. Then apply one generated from this bundle with talosctl apply-config, which may need the old talosconfig. If that changes the etcd CA, also run talosctl reboot.',
+    'Save the config of each control plane. Then apply one generated from this bundle with talosctl -n ADDRESS apply-config --file FILE, which may need the old talosconfig. If that changes the etcd CA, also run talosctl -n ADDRESS reboot.',
   );
   return {
     ...fix('Find out which of these happened. The wrong choice brings old secrets back.'),

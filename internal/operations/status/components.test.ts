@@ -56,7 +56,7 @@ describe('the findings about etcd and the API servers', () => {
 
     expect(judged(two)).toMatchObject({
       findings: [{ kind: 'NotReady', message: expect.stringContaining('lists 3 members') }],
-      advice: expect.stringContaining('talosctl etcd members'),
+      advice: expect.stringMatching(/talosctl -n \S+ etcd members/),
     });
     expect(judged(two, 'Nodes without an address: cp3').findings).toEqual([]);
   });

@@ -1,11 +1,11 @@
 import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { splitAddress } from '../../../pkg/net/index.ts';
 import { mayBeRestarting, mayBeRestartingEtcd } from '../../rotation/broken.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../../rotation/context.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { etcdIsWhole, memberFault } from '../../rotation/gates/etcd-is-whole.ts';
 import { wrongLabels } from '../../rotation/membership/role-labels.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
+import { hostOf } from '../../rotation/remedies/talosctl.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import type { Components, EtcdFault } from './facts.ts';
 import { quorumFaults } from './quorum.ts';
@@ -27,7 +27,7 @@ export function componentsOf(observation: Observation, endpoints?: readonly Mach
     notReady: others.flatMap(unreadiness),
     silentApiServers: others.filter(runsSettledEtcd).flatMap(silence),
     unreadPlanes: machines.filter((each) => each.role === 'controlplane' && !isKnown(each)).map(({ name }) => name),
-    addresses: new Map(known.map(({ name, address }) => [name, splitAddress(address, 0).host])),
+    addresses: addressesByName(known),
     hasReadyApiServer: known.some(({ apiServer }) => apiServer?.known && apiServer.value.ready),
   };
 }
@@ -59,7 +59,12 @@ export function componentsDuring(
     etcd,
     notReady: servers.flatMap(unreadiness).filter(({ isApiServer }) => isApiServer),
     silentApiServers: servers.flatMap(silence),
+    addresses: addressesByName(planes),
   };
+}
+
+function addressesByName(nodes: readonly MachineObservation[]): Map<string, string> {
+  return new Map(nodes.map((node) => [node.name, hostOf(node)]));
 }
 
 /** A control plane's restart is over once another node has changed, or the stage has ended. */

@@ -2,6 +2,7 @@ import { adviceFor, isBeingAborted, type Remedy, subjectOf, type TalosOperation 
 import { isHandOffComplete, pausedText } from '../../rotation/owner-steps/before-switch.ts';
 import { isBlocked, isRefused } from '../../rotation/queue.ts';
 import { RESUME } from '../../rotation/remedies/remedy.ts';
+import { type Addressed, adviceAbout } from '../../rotation/remedies/talosctl.ts';
 import { needsAdvice } from '../../rotation/report-text.ts';
 import { isUnderWay } from '../operations.ts';
 
@@ -29,11 +30,11 @@ export interface Standing extends Pick<Stop, 'message' | 'advice'> {
   readonly remedies: readonly Remedy[];
 }
 
-/** What an operation is doing or waiting for, from the stored operation alone. */
-export function operationStanding(operation: TalosOperation, stop?: Stop): Standing {
+/** What an operation is doing or waiting for, from the stored operation alone. `nodes` only aim the advice's commands. */
+export function operationStanding(operation: TalosOperation, stop?: Stop, nodes: readonly Addressed[] = []): Standing {
   const { spec, status } = operation;
   const { reason, message, remedies = [] } = status;
-  const stored = { reason, message, remedies, advice: adviceFor(reason) };
+  const stored = { reason, message, remedies, advice: adviceAbout(reason, status.subject?.node, nodes) };
   const isAbandoning = isBeingAborted(operation);
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
   if (status.phase === 'Pending' && isRefused(operation)) return { ...stored, state: 'Refused' };

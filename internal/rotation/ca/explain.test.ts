@@ -27,8 +27,7 @@ describe('explain, which tells the user the state of a CA rotation,', () => {
       state: 'blocked',
       reason: 'EtcdNotWhole',
       message: 'etcd on cp3 is running but not healthy; expected healthy',
-      advice:
-        'etcd is unhealthy. Power on the node named in the message, or fix its member; Ichor restarts nothing until then.',
+      advice: expect.stringMatching(/^etcd is unhealthy.* talosctl -n NODE service etcd/),
       needsSomebody: true,
       since: '2026-11-05T11:55:00.000Z',
       remedies: [],

@@ -14,6 +14,7 @@ import { type ConfigChange, type Decision, type Effect, machinesOf } from '../de
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
 import { isBlocked } from '../queue.ts';
 import { USERS_TURN } from '../remedies/index.ts';
+import { type Addressed, adviceAbout } from '../remedies/talosctl.ts';
 import { needsAdvice } from '../report-text.ts';
 import { openStages, stageSummary } from '../summaries.ts';
 
@@ -48,20 +49,27 @@ type Reported = Decision & Pick<OperationStatus, 'subject'>;
 export const NOTHING_TO_DO = 'Nothing. This is a normal step.';
 
 /** Explains an operation from the result of `decide`, or from its stored status alone if no result is given. */
-export function explain(operation: TalosOperation, decision?: Reported, found: readonly Remedy[] = []): Explanation {
+export function explain(
+  operation: TalosOperation,
+  decision?: Reported,
+  found: readonly Remedy[] = [],
+  nodes: readonly Addressed[] = [],
+): Explanation {
   const { metadata, status } = operation;
   const step = decision ?? said(operation);
   const { reason, message } = step;
   const remedies = decision === undefined && reason === status.reason ? (status.remedies ?? []) : found;
   const state = decision === undefined ? stateOfStatus(status) : STATES[decision.kind];
   const since = sinceOf(status, reason);
+  const advice =
+    remedies.length > 0 ? adviceText({ reason, remedies }) : adviceAbout(reason, step.subject?.node, nodes);
   return {
     operation: metadata.name,
     stage: status.stage,
     state,
     reason,
     message,
-    advice: state === 'blocked' || needsAdvice(step) ? adviceText({ reason, remedies }) : NOTHING_TO_DO,
+    advice: state === 'blocked' || needsAdvice(step) ? advice : NOTHING_TO_DO,
     remedies,
     needsSomebody: state === 'blocked' || USERS_TURN.has(reason),
     ...(since === undefined ? {} : { since }),

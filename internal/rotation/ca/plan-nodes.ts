@@ -17,7 +17,7 @@ export function nodeNotes(context: Context): Note[] {
     ...about(
       'background',
       hidden,
-      'Ichor cannot read the STATE partition, so it verifies that a config was accepted but not that it reached the disk. A node with a failing disk would boot with the old CAs. Check talosctl dmesg for write errors on',
+      'Ichor cannot read the STATE partition, so it verifies that a config was accepted but not that it reached the disk. A node with a failing disk would boot with the old CAs. Check talosctl -n ADDRESS dmesg for write errors on',
     ),
   ];
 }

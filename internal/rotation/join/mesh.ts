@@ -84,7 +84,7 @@ function whyNoDiscovery(context: Context): Obstacle | undefined {
     if (error?.known === false)
       return [
         `Ichor cannot tell whether ${node.name} reaches its discovery service (${error.message})`,
-        'Try again when talosctl logs controller-runtime works.',
+        `Try again when talosctl -n ${node.address} logs controller-runtime works.`,
       ];
     if (error?.value !== undefined)
       return [

@@ -8,7 +8,7 @@ import { isRetryDue } from './retry.ts';
 export const PURGE_CHECK = 'Purge of the etcd history';
 
 /** What a rotation without the purge leaves behind. */
-export const HISTORY_REMAINS = `New etcd snapshots still hold the objects as they were stored before, in old revisions and free pages. To remove those, wait 15 minutes and run talosctl etcd defrag on one control plane at a time, or ${CLAUSES.purgeLater.cli}.`;
+export const HISTORY_REMAINS = `New etcd snapshots still hold the objects as they were stored before, in old revisions and free pages. To remove those, wait 15 minutes and run talosctl -n ADDRESS etcd defrag on one control plane at a time, or ${CLAUSES.purgeLater.cli}.`;
 
 /** The most attempts at the purge. One fails if an etcd member is defragmented before it has finished compacting. */
 const ATTEMPTS = 3;

@@ -38,7 +38,7 @@ export interface ClosingFacts {
 export type BundleFacts = Pick<ClosingFacts, 'source' | 'unexported' | 'isIdentityWeak'>;
 
 /** How to back up a cluster whose secret could be guessed. */
-export const OWN_SNAPSHOT = 'Back up etcd with talosctl etcd snapshot, and encrypt its file yourself.';
+export const OWN_SNAPSHOT = 'Back up etcd with talosctl -n ADDRESS etcd snapshot FILE, and encrypt its file yourself.';
 
 /** What is left to do after any change of the bundle. */
 export function afterBundleChange({ source, unexported, isIdentityWeak }: BundleFacts): OwnerStep[] {

@@ -1,4 +1,4 @@
-import { adviceFor, type Reason, type Remedies, type Remedy } from '../../../api/v1alpha1/index.ts';
+import type { Reason, Remedies, Remedy } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { Blocker, Decision } from '../decision.ts';
 import type { Observation } from '../observation.ts';
@@ -6,7 +6,7 @@ import { abortWarning } from '../owner-steps/aborted-hand-off.ts';
 import { abandonableNow } from '../position.ts';
 import { isLeakResponse } from '../queue.ts';
 import { contextOf } from '../tracks.ts';
-import { fix, isDraft, orElse, runAbort } from './remedy.ts';
+import { generalFix, isDraft, orElse, runAbort } from './remedy.ts';
 import { ADVISERS } from './table.ts';
 
 /** Waits that only the user can end, although nothing is wrong. */
@@ -20,7 +20,7 @@ export const USERS_TURN: ReadonlySet<Reason> = new Set<Reason>([
 export function remediesFor(blocker: Blocker, observation: Observation): Remedies {
   const context = contextOf(observation);
   const own = blocker.remedies ?? ADVISERS[blocker.reason]?.(context, blocker) ?? [];
-  const remedies = orElse(own, fix(adviceFor(blocker.reason)));
+  const remedies = orElse(own, generalFix(context, blocker));
   return USERS_TURN.has(blocker.reason) ? remedies : [...remedies, ...abort(context, remedies)];
 }
 

@@ -5,6 +5,7 @@ import { remainsOf } from '../membership/retire.ts';
 import { pendingRetirements } from '../membership/retirements.ts';
 import { blockingStrays } from '../membership/strays.ts';
 import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
+import { hostOf } from './talosctl.ts';
 
 /** The remedy that continues the operation without these workers, or without these Nodes that have no machine. */
 export function exclude(context: Context, nodes: string | readonly string[], description: string): Remedy {
@@ -54,7 +55,7 @@ export function withoutControlPlane(context: Context, node: string): Remedy[] {
   const planes = controlPlanes(context);
   if (planes.filter(isKnown).length <= planes.length / 2) return [restore(context)];
   const condition = `If ${node} is lost for good`;
-  if (isDraft(context) || context.stage === 'Pending') return [removeControlPlane(node, condition)];
+  if (isDraft(context) || context.stage === 'Pending') return [removeControlPlane(context, node, condition)];
   const replace = `${condition}, remove it from etcd and Kubernetes, and wait for a replacement.`;
   return [
     run(replace, [...retireArgs(node), '--replace'], retirement(context, node, { replace: true })),
@@ -65,7 +66,7 @@ export function withoutControlPlane(context: Context, node: string): Remedy[] {
 /** The last resort when etcd has lost its quorum. */
 export function restore({ stage, observation }: Context): Remedy {
   const advice =
-    'If most control planes are lost for good, recover etcd from a snapshot with talosctl bootstrap --recover-from.';
+    'If most control planes are lost for good, recover etcd from a snapshot with talosctl -n ADDRESS bootstrap --recover-from SNAPSHOT.';
   if (stage === 'Pending' || isRepair(observation.operation.spec)) return fix(advice);
   return {
     action: 'fix',
@@ -75,8 +76,10 @@ export function restore({ stage, observation }: Context): Remedy {
 }
 
 /** The remedy in which the user removes a control plane by hand. */
-export function removeControlPlane(node: string, condition: string): Remedy {
-  const description = `${condition}, remove its member with talosctl etcd remove-member, and delete its Node if it has one.`;
+export function removeControlPlane(context: Context, node: string, condition: string): Remedy {
+  const other = controlPlanes(context).find((each) => each.name !== node && isKnown(each));
+  const id = remainsOf(context, { name: node }).member?.id ?? 'MEMBER_ID';
+  const description = `${condition}, remove its member with talosctl -n ${other ? hostOf(other) : 'ADDRESS'} etcd remove-member ${id}, and delete its Node if it has one.`;
   return { action: 'remove', node, description };
 }
 
@@ -141,10 +144,10 @@ export function forReturned(context: Context): Remedy[] {
   return controlPlanes(context)
     .filter(({ name }) => retired.some((each) => each.name === name))
     .filter(({ name }) => remainsOf(context, { name }).member === undefined)
-    .map(({ name: node }) => ({
+    .map(({ name: node, address }) => ({
       action: 'replace',
       node,
-      description: `${node} was retired and is not an etcd member. If it still has its old disk, wipe it with talosctl reset --graceful=false, and apply a config for the current stage.`,
+      description: `${node} was retired and is not an etcd member. If it still has its old disk, wipe it with talosctl -n ${address} reset --graceful=false, and apply a config for the current stage.`,
       args: joinConfigArgs('controlplane'),
     }));
 }

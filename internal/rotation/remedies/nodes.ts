@@ -1,4 +1,4 @@
-import { adviceFor, CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
@@ -18,13 +18,13 @@ import {
   restore,
   withoutControlPlane,
 } from './members.ts';
-import { fix, runRepair } from './remedy.ts';
+import { fix, generalFix, runRepair } from './remedy.ts';
 import { forLostApiServer, rolledBackInVain } from './rollback.ts';
 import { forUnusableTalosCa, wouldLoseTalosApi } from './talos-api.ts';
 
 export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
 
-const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
+export const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
 
 /** Whether no node answers. The cause is then more likely on the way to the cluster than on every node. */
 export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boolean {
@@ -79,12 +79,19 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
     ...forStrayMembers(context),
     ...forStaleKubelets(context, blocker),
     ...rolledBack.map((machine) => reboot(context, machine, `${machine.name} is rolled back, but has not recovered. `)),
-    fix(adviceFor(blocker.reason)),
+    generalFix(context, blamingEtcd(context, blocker)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context)
       .filter((machine) => !rolledBack.includes(machine))
       .map((machine) => reboot(context, machine)),
   ];
+}
+
+/** No API server lists the Nodes while etcd is down on every control plane, so the advice is then about etcd. */
+function blamingEtcd(context: Context, blocker: Blocker): Blocker {
+  const planes = controlPlanes(context).filter(isKnown);
+  const isDown = blocker.reason === 'MachineListIncomplete' && planes.length > 0 && !planes.some(hasHealthyEtcd);
+  return isDown ? { ...blocker, reason: 'EtcdNotWhole' } : blocker;
 }
 
 /** A kubelet that renews its Lease but does not correct its Node has a stale view, as after a restore of etcd. */
@@ -195,7 +202,7 @@ function forStrayMembers(context: Context): Remedy[] {
   if (readings.length < planes.length || context.observation.machinesIncomplete !== undefined) return [];
   return (readings[0]?.members ?? [])
     .filter(({ id }) => !readings.some(({ memberId }) => memberId === id))
-    .map(({ id, name }) => removeControlPlane(name || id, `If ${name || id} is not about to finish joining`));
+    .map(({ id, name }) => removeControlPlane(context, name || id, `If ${name || id} is not about to finish joining`));
 }
 
 /** The nodes that a reboot might fix, most likely first. */

@@ -7,6 +7,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { adviceAbout } from './talosctl.ts';
 
 /** Finds the remedies for a blocker. If it finds none, the general advice for the reason is the remedy. */
 export type Adviser = (context: Context, blocker: Blocker) => readonly Remedy[];
@@ -22,6 +23,11 @@ export function isDraft({ observation }: Context): boolean {
 /** A remedy that the user must carry out by hand. */
 export function fix(description: string): Remedy {
   return { action: 'fix', description };
+}
+
+/** The general advice for a blocker, with its commands aimed at the node that it is about. */
+export function generalFix({ observation }: Context, { reason, machines, subject }: Blocker): Remedy {
+  return fix(adviceAbout(reason, subject?.node ?? machines?.[0], observation.machines));
 }
 
 /** A field of the operation and its new value. `null` removes the field. */

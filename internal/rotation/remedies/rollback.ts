@@ -6,6 +6,7 @@ import { someNames } from '../names.ts';
 import { isAborting } from '../position.ts';
 import { isServing } from '../restart.ts';
 import { run } from './remedy.ts';
+import { hostOf } from './talosctl.ts';
 
 /**
  * The remedy for an abort that no API server answers. Ichor can then neither list the nodes nor hold its Lease, so the
@@ -27,7 +28,8 @@ export function forLostApiServer(context: Context): Remedy[] {
   ];
   if (edits.length === 0) return [];
   const where = holders.length > 0 ? someNames(holders.map(({ name }) => name)) : 'the control plane';
-  const description = `Ichor cannot roll back without an API server. If talosctl reaches no node either, check the route, VPN or proxy. Otherwise run talosctl edit machineconfig on ${where}, and ${edits.join('; ')}. When the API server is back, finish the abort.`;
+  const nodes = holders.map(hostOf).join() || 'ADDRESS';
+  const description = `Ichor cannot roll back without an API server. If talosctl reaches no node either, check the route, VPN or proxy. Otherwise run talosctl -n ${nodes} edit machineconfig on ${where}, and ${edits.join('; ')}. When the API server is back, finish the abort.`;
   return [{ ...run(description, ['operation', 'abort', metadata.name]), action: 'fix' }];
 }
 

@@ -4,7 +4,7 @@ import type { Context } from '../context.ts';
 import { nodeDown } from '../gates/node-down.ts';
 import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
-import { type Adviser, fix, type OptionChange, RESUME, resumeWith, rotateWith, run } from './remedy.ts';
+import { type Adviser, fix, generalFix, type OptionChange, RESUME, resumeWith, rotateWith, run } from './remedy.ts';
 import { forOldTokens } from './tokens.ts';
 import { forUnapproved } from './unapproved.ts';
 
@@ -20,7 +20,7 @@ const NO_PURGE: OptionChange = { flags: ['--no-purge-history'], field: 'spec.key
 
 function forHandOff(context: Context): readonly Remedy[] {
   const down = nodeDown(context);
-  if (down !== undefined) return ADVISERS[down.reason]?.(context, down) ?? [fix(adviceFor(down.reason))];
+  if (down !== undefined) return ADVISERS[down.reason]?.(context, down) ?? [generalFix(context, down)];
   // In the controller's own cluster, the user's kubeconfig is among those that stop working.
   const merge = context.observation.ownCa === undefined ? [] : ['--merge'];
   const args = ['cluster', 'credentials', '--acknowledge', ...merge];

@@ -26,8 +26,8 @@ function keepsOldCertificate({ material }: Context, plane: KnownMachine): boolea
   return old !== undefined && hasNewCa(plane) && plane.talos.value.pki.apidIssuer === old;
 }
 
-const RESTORE =
-  'run talosctl edit machineconfig on that node. Put the crt of machine.ca into machine.acceptedCAs, in place of the old CA. Then set machine.ca.crt and machine.ca.key to certs.os.crt and certs.os.key from secrets.yaml.';
+const restoreOn = (address: string): string =>
+  `run talosctl -n ${address} edit machineconfig. Put the crt of machine.ca into machine.acceptedCAs, in place of the old CA. Then set machine.ca.crt and machine.ca.key to certs.os.crt and certs.os.key from secrets.yaml.`;
 
 /** The remedies for the control planes whose Talos issues nothing with the new Talos CA. */
 export function forUnusableTalosCa(context: Context): Remedy[] {
@@ -36,13 +36,13 @@ export function forUnusableTalosCa(context: Context): Remedy[] {
     .filter((plane) => keepsOldCertificate(context, plane))
     .map(({ name, address }) =>
       fix(
-        `${name} still serves a certificate from the old Talos CA, so Talos may be unable to use the new one. Read talosctl -n ${address} logs controller-runtime. Keep ${name} running, because it would boot without a Talos API. Its Talos API ends within a day in any case. ${wayOut(context)}`,
+        `${name} still serves a certificate from the old Talos CA, so Talos may be unable to use the new one. Read talosctl -n ${address} logs controller-runtime. Keep ${name} running, because it would boot without a Talos API. Its Talos API ends within a day in any case. ${wayOut(context, address)}`,
       ),
     );
 }
 
-function wayOut(context: Context): string {
-  if (isAborting(context)) return `If the abort cannot continue before then, ${RESTORE}`;
+function wayOut(context: Context, address: string): string {
+  if (isAborting(context)) return `If the abort cannot continue before then, ${restoreOn(address)}`;
   if (abandonableNow(context).abandonable) return 'Abort the operation before then, with ichor operation abort.';
-  return `Before then, run ichor operation pause, and ${RESTORE} A resumed operation applies the new CA again.`;
+  return `Before then, run ichor operation pause, and ${restoreOn(address)} A resumed operation applies the new CA again.`;
 }

@@ -36,7 +36,9 @@ function approval(context: Context, { name: node, address }: MachineObservation)
       },
     );
   if (spec.rotation?.compromised !== true)
-    return fix(`If ${node} is yours, give it a config from ichor operation join-config, with talosctl apply-config.`);
+    return fix(
+      `If ${node} is yours, give it a config from ichor operation join-config, with talosctl -n ${address} apply-config --file FILE.`,
+    );
   // Before the start, setting `spec.rotation.nodes` overrides the default approvals, so list those nodes too.
   const approved = stage === 'Pending' ? observation.machines.filter((each) => isApproved(observation, each)) : [];
   const listed = spec.rotation.nodes ?? approved.map((each) => ({ name: each.name, address: each.address }));

@@ -55,14 +55,14 @@ export function whyUnrepairable(context: Context): string | undefined {
     if (unknown !== undefined) {
       // A node between two CAs may need both, and a generated config has only one.
       const between = HELD_CAS[unknown](pki).includes(current[unknown]) ? `${AFTER_TALOSCTL} Otherwise: ` : '';
-      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${between}${byHand(machine.name)}`;
+      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${between}${byHand(machine.name, machine.address)}`;
     }
     if (holdsRevokedQuorum(context, machine)) {
       const lacksKey = secretDriftsOf(context).some(
         (each) => each.machine === machine.name && changesEncryption([each.target]),
       );
       const advice = lacksKey
-        ? `An import would lack the bundle's encryption key. ${byHand(machine.name)}. etcd stops until most members have such a config`
+        ? `An import would lack the bundle's encryption key. ${byHand(machine.name, machine.address)}. etcd stops until most members have such a config`
         : 'Import the cluster into a new directory and rotate again';
       return `etcd on ${machine.name} has a working quorum on a revoked CA. ${advice}`;
     }
@@ -120,7 +120,7 @@ export function secretObjection(seen: Seen): Objection | undefined {
     if (old !== undefined) {
       return refused(
         `${old.name} runs Talos ${old.talos.value.version}, which needs a reboot to change machine.token`,
-        'Apply a config generated from the current bundle with talosctl apply-config, which reboots it.',
+        `Apply a config generated from the current bundle with talosctl -n ${old.address} apply-config --file FILE, which reboots it.`,
       );
     }
   }
@@ -177,8 +177,8 @@ function keyObjection(seen: Seen): Objection | undefined {
   return undefined;
 }
 
-const byHand = (node: string): string =>
-  `If the bundle is current, save the config of ${node}, and replace it with one generated from the bundle, with talosctl apply-config. If that changes the etcd CA, also run talosctl reboot`;
+const byHand = (node: string, address: string = 'ADDRESS'): string =>
+  `If the bundle is current, save the config of ${node}, and replace it with one generated from the bundle, with talosctl -n ${address} apply-config --file FILE. If that changes the etcd CA, also run talosctl -n ${address} reboot`;
 
 function refused(problem: string, advice: string): Objection {
   return { problem, advice };

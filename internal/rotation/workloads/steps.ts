@@ -99,7 +99,7 @@ function dataStepOf(workload: Stepped): Step {
   const command = stopCommand(splitOwner(owner).namespace, dataPods) ?? null;
   const way = command
     ? 'this restarts only its containers'
-    : 'stop each of its containers by its ID, as talosctl containers -k lists it, with talosctl restart -k';
+    : 'stop each of its containers by its ID, as talosctl -n ADDRESS containers -k lists it, with talosctl restart -k ID -n ADDRESS';
   const cure = dataPods.some(({ containers }) => containers === undefined)
     ? 'save it before you replace the pod'
     : `${way}; do that at least four minutes after the CA or key has changed`;

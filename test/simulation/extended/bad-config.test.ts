@@ -111,7 +111,7 @@ describe('an abort on a single node that has lost its API server', () => {
 
     await abortFor(330_000);
     const { remedies } = JSON.parse((await ichor('operation explain -o json')).stdout);
-    expect(remedies[0].description).toMatch(/talosctl edit machineconfig.*cluster\.etcd\.ca.*finish the abort/);
+    expect(remedies[0].description).toMatch(/talosctl -n \S+ edit machineconfig.*cluster\.etcd\.ca.*finish the abort/);
     expect(remedies[0].args.slice(0, 2)).toEqual(['operation', 'abort']);
 
     storeConfiguration(world, machine, machine.born, { staged: false });

@@ -117,7 +117,8 @@ const labReplace: Command = {
   summary: 'destroy a lab node and boot an empty one at its address',
   details: `The old Node stays. So does the old etcd member, unless the new machine has the same name.
 By default the new machine gets the last config of the old one. A control plane that etcd
-cannot lose must be powered off first; then restore with talosctl bootstrap --recover-from.`,
+cannot lose must be powered off first; then restore with
+talosctl -n ADDRESS bootstrap --recover-from SNAPSHOT.`,
   argument: { name: '<MACHINE>', summary: 'the node name' },
   secondArgument: { name: '[NAME]', summary: 'the hostname of the new machine (default: the same)' },
   options: [CONFIG_OPTION, LAB_DIRECTORY, OUTPUT_OPTION],

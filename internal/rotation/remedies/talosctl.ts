@@ -1,0 +1,26 @@
+import { adviceFor, type Reason } from '../../../api/v1alpha1/index.ts';
+
+// A talosconfig from Ichor has no default node, so every printed talosctl command names one.
+
+/** A node, as far as a command needs it. */
+export interface Addressed {
+  readonly name: string;
+  readonly role: string;
+  readonly address: string;
+}
+
+/** The value of `-n` for a node. An endpoint that stands in for a Node may have a port, which `-n` does not take. */
+export function hostOf({ address }: Pick<Addressed, 'address'>): string {
+  return address.replace(/^\[(.*)\](?::\d+)?$|^([^:]*):\d+$/, '$1$2');
+}
+
+/** The faults whose cause may be on another control plane than the one that shows them. */
+const OF_ALL_PLANES: ReadonlySet<Reason> = new Set<Reason>(['EtcdNotWhole', 'MeshDown', 'VirtualIpLost']);
+
+/** The general advice for a reason. Its `-n NODE` gets the addresses of the nodes that it is about, if they are known. */
+export function adviceAbout(reason: Reason, name: string | undefined, nodes: readonly Addressed[]): string {
+  const about = nodes.filter(
+    (each) => each.name === name || (OF_ALL_PLANES.has(reason) && each.role === 'controlplane'),
+  );
+  return adviceFor(reason).replaceAll('-n NODE', `-n ${about.map(hostOf).filter(Boolean).join() || 'NODE'}`);
+}
