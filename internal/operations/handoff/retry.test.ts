@@ -3,7 +3,7 @@ import { describe, it } from 'vitest';
 import { KubeError, type KubeErrorKind } from '../../../pkg/kube/index.ts';
 import { TalosError } from '../../../pkg/talos/index.ts';
 import { createManualClock, passTime } from '../../../test/builders/manual-clock.ts';
-import { retryHandoff } from './retry.ts';
+import { downError, retryHandoff } from './retry.ts';
 
 function kubeError(kind: KubeErrorKind, status?: number, retryAfterMs?: number): KubeError {
   return new KubeError({
@@ -44,6 +44,15 @@ describe('retryHandoff, which retries API calls during a hand-off', () => {
       retryHandoff(() => Promise.reject(kubeError('unreachable')), options, 'cp2'),
       { message: /the API server on cp2 is down/, advice: /^Try again when it answers/ },
     );
+  });
+
+  it('calls a timeout a timeout, and no node down', () => {
+    for (const cause of [kubeError('timeout'), new DOMException('aborted', 'TimeoutError')]) {
+      const { message, advice } = downError('cp2', cause);
+
+      assert.match(message, /cp2 timed out/);
+      assert.doesNotMatch(`${message} ${advice}`, /is down|Power on/);
+    }
   });
 
   it('waits for the longer of its backoff and the delay that the server requests', async () => {

@@ -2,6 +2,7 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import { isKubeError, isTransientForHandoff } from '../../../pkg/kube/index.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
+import { isTimeout } from '../../rotation/timeouts.ts';
 import { OperationError } from '../error.ts';
 
 /** How long a hand-off call is retried. An API server restart takes far less time. */
@@ -45,8 +46,18 @@ export function downError(node: string, cause: unknown): OperationError {
   const [what, advice] = isKubeError(cause)
     ? [`the API server on ${node}`, 'Try again when it answers. For the cause, run ichor cluster status.']
     : [node, `Power on ${node} or make it reachable, and try again.`];
-  const message = `cannot test the credentials, because ${what} is down: ${messageOf(cause)}`;
-  return new OperationError('unreachable', message, advice, cause);
+  const isSlow = isDeadline(cause) || isTimeout(messageOf(cause));
+  const why = isSlow ? `the call to ${what} timed out` : `${what} is down`;
+  const message = `cannot test the credentials, because ${why}: ${messageOf(cause)}`;
+  return new OperationError('unreachable', message, isSlow ? TRY_AGAIN : advice, cause);
+}
+
+const TRY_AGAIN =
+  'This host or the network may only be slow, so try again. If it still times out, run ichor cluster status.';
+
+/** Whether a signal's own deadline ended the call. */
+export function isDeadline(error: unknown): boolean {
+  return error instanceof Error && error.name === 'TimeoutError';
 }
 
 /** The hand-off also calls the Talos API, so an error from a rebooting node counts as transient too. */

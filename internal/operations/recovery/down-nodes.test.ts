@@ -2,17 +2,40 @@ import { expect, it } from 'vitest';
 import { ago, anOperation, wasTold } from '../../../test/builders/rotation.ts';
 import { powerOnFor } from './down-nodes.ts';
 
-function advice(down: string[], status = {}): string | undefined {
+function advice(
+  down: string[],
+  status = {},
+  problem = 'unreachable: Version on cp2: ECONNREFUSED',
+): string | undefined {
   const nodes = ['cp1', 'cp2', 'cp3', 'w1'].map((name) => ({
     ...{ name, role: name === 'w1' ? 'worker' : 'controlplane' },
     unreachable: down.includes(name),
+    problem,
   }));
   return powerOnFor(anOperation({ status }), nodes, Date.parse(ago(0)))?.description;
 }
 
+const since = (seconds: number) => ({ history: [{ time: ago(seconds) }] });
+
 it('advises retiring a lost control plane only while the others have a quorum', () => {
   expect(advice(['cp2'])).toMatch(/^Power on cp2.*retire-node --node cp2, adding --replace/);
-  expect(advice(['cp2', 'cp3'])).toMatch(/^Power on cp2, cp3.*recover etcd from a snapshot/);
+  expect(advice(['cp2', 'cp3'], since(200))).toMatch(/^Power on cp2, cp3.*recover etcd from a snapshot/);
+});
+
+it('advises a restore only once the failure has lasted', () => {
+  expect(advice(['cp2', 'cp3'], since(40))).toBe('Power on cp2, cp3, which the operation needs to continue.');
+});
+
+it.each([
+  'timeout: Version on cp2: deadline exceeded',
+  'unreachable: timeout: Version on cp2: deadline exceeded',
+  'unreachable: Version on cp2: cannot connect: no answer within 5000 ms (192.0.2.2:50000)',
+])('calls this a timeout, and no node gone until the operation has met it for minutes: %s', (error) => {
+  const all = ['cp1', 'cp2', 'cp3'];
+
+  expect(advice(all, since(200), error)).toMatch(/^The calls to cp1, cp2, cp3 timed out/);
+  for (const down of [all, ['cp2']]) expect(advice(down, since(200), error)).not.toContain('gone for good');
+  expect(advice(all, { ...since(200), subject: { error } }, error)).toContain('recover etcd from a snapshot');
 });
 
 it.each([

@@ -3,12 +3,15 @@ import { isDispensable } from '../../rotation/membership/participation.ts';
 import { pendingRetirements } from '../../rotation/membership/retirements.ts';
 import { someNames } from '../../rotation/names.ts';
 import { hasCause } from '../../rotation/report-text.ts';
+import { hasLasted, isTimeout, timeoutText } from '../../rotation/timeouts.ts';
 
 /** A node, and whether it failed to answer when it was read. */
 export interface NodeReach {
   readonly name: string;
   readonly role: string;
   readonly unreachable: boolean;
+  /** The error of that reading. */
+  readonly problem?: string | undefined;
 }
 
 /** How long an apply, which can restart the Talos API, or the end of a reboot explains that a node did not answer. */
@@ -39,28 +42,51 @@ export function powerOnFor(operation: TalosOperation, nodes: readonly NodeReach[
         : isOverdue(name) && !isDispensable(operation, { name, role: 'worker' }),
     )
     .map(({ name }) => name);
-  return down.length === 0 ? undefined : withLoss(powerOn(down), nodes);
+  return down.length === 0 ? undefined : withLoss(powerOn(down, nodes), nodes, operation, readAt);
 }
 
 /** The advice to power on these nodes. */
-export function powerOn(down: readonly string[]): Remedy {
-  const description = `Power on ${someNames(down)}, which the operation needs to continue.`;
+export function powerOn(down: readonly string[], nodes: readonly NodeReach[]): Remedy {
+  const names = someNames(down);
+  const start = haveTimedOut(nodes.filter(({ name }) => down.includes(name)))
+    ? `${timeoutText(names)} power on`
+    : 'Power on';
+  const description = `${start} ${names}, which the operation needs to continue.`;
   return { action: 'power-on', node: down[0], description };
 }
 
-/** Adds to the advice to power a node on, during an operation, what to do if it is gone. Other advice stays as it is. */
-export function withLoss<Advice extends Remedy>(advice: Advice, nodes: readonly NodeReach[]): Advice {
-  const node = nodes.find(({ name }) => name === advice.node);
-  if (advice.action !== 'power-on' || node === undefined) return advice;
-  return { ...advice, description: `${advice.description} ${lossText(node, nodes.filter(isPlane))}` };
+/** Whether there are such nodes, and each failed with a timeout. */
+export function haveTimedOut(nodes: readonly NodeReach[]): boolean {
+  return nodes.length > 0 && nodes.every(({ problem = '' }) => isTimeout(problem));
 }
 
-function lossText(node: NodeReach, planes: readonly NodeReach[]): string {
+/**
+ * Adds to the advice to power a node on, during an operation, what to do if it is gone. Other advice stays as it is.
+ * After a timeout, and before it advises a restore, it waits for the failure to last.
+ */
+export function withLoss<Advice extends Remedy>(
+  advice: Advice,
+  nodes: readonly NodeReach[],
+  { status }: TalosOperation,
+  now: number,
+): Advice {
+  const node = nodes.find(({ name }) => name === advice.node);
+  if (advice.action !== 'power-on' || node === undefined) return advice;
+  const planes = nodes.filter(isPlane);
+  const needsRestore = isPlane(node) && planes.filter(({ unreachable }) => !unreachable).length <= planes.length / 2;
+  const isOnlyTimeout = haveTimedOut([node]);
+  if ((needsRestore || isOnlyTimeout) && !hasLasted(status, now, isOnlyTimeout)) return advice;
+  return { ...advice, description: `${advice.description} ${needsRestore ? RESTORE : removalText(node)}` };
+}
+
+const RESTORE =
+  'If most control planes are gone for good, recover etcd from a snapshot, as docs/guides/disaster-recovery.md describes.';
+
+function removalText(node: NodeReach): string {
   const { name } = node;
-  if (!isPlane(node)) return `If ${name} is gone for good, run kubectl delete node ${name}.`;
-  return planes.filter(({ unreachable }) => !unreachable).length > planes.length / 2
+  return isPlane(node)
     ? `If ${name} is gone for good, remove its etcd member and its Node with ichor operation retire-node --node ${name}, adding --replace to wait for a new control plane.`
-    : 'If most control planes are gone for good, recover etcd from a snapshot, as docs/guides/disaster-recovery.md describes.';
+    : `If ${name} is gone for good, run kubectl delete node ${name}.`;
 }
 
 function isPlane({ role }: Pick<NodeReach, 'role'>): boolean {

@@ -25,10 +25,15 @@ import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
 import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
 import { apiServerAdvice, etcdAdvice, quorumAdvice, removeMember, STALE_SERVICES } from './component-advice.ts';
-import { powerOn, powerOnFor, withLoss } from './down-nodes.ts';
+import { haveTimedOut, powerOn, powerOnFor, withLoss } from './down-nodes.ts';
 import { outdatedStep } from './outdated-store.ts';
 
-const NO_ANSWER = `No node answers. ${CHECK_ROUTE} Then check the cluster's Talos endpoints, that the control planes are running, and that their TCP port 50000 is open.`;
+function noAnswer({ reach = [] }: Compared): NextStep {
+  const slow = haveTimedOut(reach) ? ' Every call timed out, so this host or the network may only be slow.' : '';
+  return fix(
+    `No node answers.${slow} ${CHECK_ROUTE} Then check the cluster's Talos endpoints, that the control planes are running, and that their TCP port 50000 is open.`,
+  );
+}
 
 /**
  * The next step for a cluster's findings: the most urgent action that Ichor would allow now, or an allowed step that
@@ -46,7 +51,7 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
   }
   // The assessment puts the advice for the proxy before this.
   if (isProxyFault(nodes.incomplete) && !nodes.etcd?.length) return fix(`The error is: ${nodes.incomplete}.`);
-  return nodes.isUnreachable ? fix(NO_ANSWER) : (byHand ?? (await nodeWork(facts, nodes)));
+  return nodes.isUnreachable ? noAnswer(nodes) : (byHand ?? (await nodeWork(facts, nodes)));
 }
 
 /** The actions that the findings call for, most urgent first. Admission decides whether each can run now. */
@@ -114,12 +119,14 @@ function underWayStep(facts: Facts, operation: TalosOperation, nodes: Compared):
   const { stage, remedies = [] } = operation.status;
   const step = handOffStep(facts, operation, nodes) ?? operationStep(facts, operation);
   if (step.advice.action === 'power-on')
-    return stage === 'Pending' || isRepair(operation.spec) ? step : { advice: withLoss(step.advice, reach) };
+    return stage === 'Pending' || isRepair(operation.spec)
+      ? step
+      : { advice: withLoss(step.advice, reach, operation, facts.clock.now()) };
   // If the engine has seen the node and put another remedy first, it knows the cause.
   const down = remedies.some(({ action }) => action === 'power-on')
     ? undefined
     : powerOnFor(operation, reach, facts.clock.now());
-  if (down !== undefined) return { advice: nodes.isUnreachable ? fix(NO_ANSWER) : down };
+  if (down !== undefined) return { advice: nodes.isUnreachable ? noAnswer(nodes) : down };
   // Without a quorum, neither waiting nor resuming helps. A blocked operation has its own remedies.
   const etcd = isBlocked(operation) ? undefined : quorumAdvice(nodes);
   return etcd ? { advice: fix(etcd) } : step;
@@ -132,7 +139,7 @@ function underWayStep(facts: Facts, operation: TalosOperation, nodes: Compared):
 function handOffStep(facts: Facts, operation: TalosOperation, nodes: Compared): AdvisedStep | undefined {
   const { metadata, spec, status } = operation;
   if (status.reason !== 'AwaitingCredentials' || metadata.deletionTimestamp !== undefined) return undefined;
-  if (nodes.isUnreachable) return { advice: fix(NO_ANSWER) };
+  if (nodes.isUnreachable) return { advice: noAnswer(nodes) };
   const down = nodes.unread.filter((name) => !(nodes.workers.includes(name) && spec.excludeNodes?.includes(name)));
   const isSick = Boolean(nodes.etcd?.length || nodes.notReady.length || nodes.silentApiServers?.length);
   const [node] = down;
@@ -142,7 +149,7 @@ function handOffStep(facts: Facts, operation: TalosOperation, nodes: Compared): 
     const description = etcdAdvice(nodes) ?? apiServerAdvice(nodes);
     return description === undefined ? undefined : { advice: fix(description) };
   }
-  return { advice: powerOn(down) };
+  return { advice: powerOn(down, nodes.reach ?? []) };
 }
 
 /** The next step for an unfinished operation. If it is blocked, the engine's own remedies are used. */

@@ -6,6 +6,7 @@ import {
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { MachineObservation, UnknownWhy } from '../../rotation/observation.ts';
+import { hasTimedOut } from '../../rotation/timeouts.ts';
 import { INCOMPLETE } from './assess.ts';
 import type { Compared } from './facts.ts';
 
@@ -53,7 +54,8 @@ function inPlainWords(finding: Finding, { incomplete }: Compared, errors: Errors
   const [name] = nodes ?? [];
   const talos = errors.machines.find((each) => each.name === name)?.talos;
   if (talos?.known === false) {
-    const why = talos.blamesClock ? 'a certificate has expired, or a clock is wrong' : WHY[talos.why];
+    const cause = hasTimedOut(talos) ? 'the call to its Talos API timed out' : WHY[talos.why];
+    const why = talos.blamesClock ? 'a certificate has expired, or a clock is wrong' : cause;
     return { message: `${message}: ${why}`, detail: talos.message };
   }
   const detail = name === undefined ? incomplete : errors.unread.get(name);

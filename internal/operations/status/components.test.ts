@@ -86,6 +86,12 @@ describe('the findings about etcd and the API servers', () => {
       expect(messages(...machines)).not.toContain('etcd has lost quorum');
   });
 
+  it('do not take a timeout of every call for a lost quorum', () => {
+    const slow = (name: string) => ({ ...plane(name, { etcdUnknown: 'timeout: EtcdStatus' }), apiServer: SILENT });
+
+    expect(judged(['cp1', 'cp2', 'cp3'].map(slow)).findings[0].message).toBe('etcd on cp1 does not report its status');
+  });
+
   it('lead to a restore only if no API server is ready', () => {
     const unready = (name: string) => plane(name, { apiServer: 'failing: informer-sync' });
 

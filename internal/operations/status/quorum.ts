@@ -1,7 +1,8 @@
 import { QUORUM_LOST } from '../../../api/v1alpha1/index.ts';
-import { isKnown } from '../../rotation/context.ts';
+import { isKnown, type KnownMachine } from '../../rotation/context.ts';
 import { memberFault } from '../../rotation/gates/etcd-is-whole.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { hasTimedOut } from '../../rotation/timeouts.ts';
 import type { EtcdFault } from './facts.ts';
 
 /** The message for a control plane that does not answer while etcd has no quorum. */
@@ -21,11 +22,16 @@ export function quorumFaults(machines: readonly MachineObservation[]): EtcdFault
   const read = planes.filter(isKnown);
   const isDown = (plane: MachineObservation): boolean =>
     memberFault(plane)?.reason === 'EtcdNotWhole' && !(plane.apiServer?.known && plane.apiServer.value.ready);
-  if (planes.length < 2 || read.length === 0 || !read.every(isDown)) return [];
+  if (planes.length < 2 || read.length === 0 || !read.every(isDown) || read.every(mayOnlyBeSlow)) return [];
   const unread = planes.flatMap(({ name: node, talos }): EtcdFault[] => {
     if (talos.known) return [];
     const message = talos.why === 'unreachable' ? unreachableText(node) : `${node} cannot be read`;
     return [{ kind: 'quorum', node, message, detail: talos.message }];
   });
   return [{ kind: 'quorum', message: QUORUM_LOST }, ...unread];
+}
+
+/** Talos calls the member healthy, and only Ichor's own call for its status has timed out. */
+function mayOnlyBeSlow({ talos: { value } }: KnownMachine): boolean {
+  return value.etcdService?.healthy === true && hasTimedOut(value.etcd);
 }

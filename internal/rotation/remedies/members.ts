@@ -4,6 +4,7 @@ import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
 import { remainsOf } from '../membership/retire.ts';
 import { pendingRetirements } from '../membership/retirements.ts';
 import { blockingStrays } from '../membership/strays.ts';
+import { hasLasted, hasTimedOut } from '../timeouts.ts';
 import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 import { hostOf } from './talosctl.ts';
 
@@ -53,7 +54,7 @@ export function forUnlisted(context: Context): Remedy[] {
 /** The remedies for a control plane that is lost for good. */
 export function withoutControlPlane(context: Context, node: string): Remedy[] {
   const planes = controlPlanes(context);
-  if (planes.filter(isKnown).length <= planes.length / 2) return [restore(context)];
+  if (planes.filter(isKnown).length <= planes.length / 2) return mayPass(context) ? [] : [restore(context)];
   const condition = `If ${node} is lost for good`;
   if (isDraft(context) || context.stage === 'Pending') return [removeControlPlane(context, node, condition)];
   const replace = `${condition}, remove it from etcd and Kubernetes, and wait for a replacement.`;
@@ -61,6 +62,16 @@ export function withoutControlPlane(context: Context, node: string): Remedy[] {
     run(replace, [...retireArgs(node), '--replace'], retirement(context, node, { replace: true })),
     finishWithout(context, node, `${condition}, remove it and finish without a replacement.`),
   ];
+}
+
+/** Whether it is too early to call the control planes lost. A preflight and a hand-off report a failure at once. */
+function mayPass(context: Context): boolean {
+  const { stage, observation } = context;
+  const isOnlyTimeout = controlPlanes(context).every(({ talos }) => talos.known || hasTimedOut(talos));
+  if (stage === 'Pending') return isOnlyTimeout;
+  const { status } = observation.operation;
+  const isReported = status.subject?.node !== undefined;
+  return stage === 'AwaitingCredentials' && !(isReported && hasLasted(status, observation.now, isOnlyTimeout));
 }
 
 /** The last resort when etcd has lost its quorum. */

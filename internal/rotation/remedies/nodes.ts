@@ -8,6 +8,7 @@ import type { MachineObservation, Observation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
 import { mayAdviseReboot, rebootCostsQuorum, runsEtcd } from '../reboot/quorum.ts';
+import { hasTimedOut, timeoutText } from '../timeouts.ts';
 import {
   exclude,
   forReturned,
@@ -122,7 +123,8 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
       ...without,
     ];
   }
-  const start = isOutOfReach(context.observation) ? `No node answers. ${CHECK_ROUTE} Then power on` : 'Power on';
+  const off = isOutOfReach(context.observation) ? `No node answers. ${CHECK_ROUTE} Then power on` : 'Power on';
+  const start = hasTimedOut(talos) ? `${timeoutText(node)} check the route, VPN or proxy. Then power on` : off;
   const description = `${start} ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, ${CLAUSES.newAddress.cli}.`;
   const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;
   return [

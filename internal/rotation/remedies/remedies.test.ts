@@ -49,6 +49,21 @@ describe('the remedies for a blocked rotation', () => {
     expect(texts.join()).not.toContain('remove');
   });
 
+  it.each([
+    ['Pending', 'MachineUnknown', false],
+    ['AwaitingCredentials', 'AwaitingCredentials', false],
+    ['Dropping', 'MachineUnknown', true],
+  ])('call a timeout in %s a timeout, and advise a restore only if Ichor has waited', (stage, reason, hasWaited) => {
+    const talos = { known: false, why: 'unreachable', message: 'timeout: Version on cp1: no answer within 5000 ms' };
+    const observation = anObservation({ stage });
+    const machines = observation.machines.map((each) => ({ ...each, talos }));
+
+    const texts = remediesFor({ reason, message: '' }, { ...observation, machines }).map((each) => each.description);
+
+    expect(texts[0]).toMatch(/^The calls to cp1 timed out/);
+    expect(texts.join().includes('recover etcd from a snapshot')).toBe(hasWaited);
+  });
+
   it('say that aborting the response to a leak leaves the leaked secrets valid', () => {
     const observation = withOperation(off('w1', 'Accepting'), { spec: { rotation: { compromised: true } } });
 

@@ -37,7 +37,7 @@ function Unreachable({ operation: { nodes, late } }: { operation: Operation }): 
   if (names.length === 0 || late) return null;
   return (
     <Notice tone="danger" title={`Unreachable: ${names.join(', ')}`}>
-      <p>The rotation cannot continue without every node. Power on those that are off, or make them reachable.</p>
+      <p>The rotation cannot continue without every node. If this lasts, check that they are running and reachable.</p>
     </Notice>
   );
 }

@@ -103,7 +103,7 @@ function Standing({ operation }: { operation: Operation }): ReactNode {
   const look: Look = isNodeDown ? { tone: 'danger' } : operation.late ? { tone: 'warning' } : lookOf(state);
   const isAdvised = state !== 'Completed' && (reason !== 'AwaitingCredentials' || isNodeDown) && advice !== '';
   return (
-    <Notice {...look} title={isNodeDown ? 'A node is down' : titleOf(operation)}>
+    <Notice {...look} title={isNodeDown ? 'A node is unavailable' : titleOf(operation)}>
       <p>{localized(message)}</p>
       {isAdvised && <Advice operation={operation} />}
     </Notice>

@@ -4,6 +4,7 @@ import { type Blocker, type Decision, RECHECK_MS, SETTLE_RECHECK_MS, waitFor } f
 import { nodeDown } from '../../gates/node-down.ts';
 import { pass } from '../../pass.ts';
 import { roll } from '../../reboot/roll.ts';
+import { hasTimedOut } from '../../timeouts.ts';
 import { isPending } from '../../track.ts';
 import { lacksWayBack, NO_WAY_BACK } from '../way-back.ts';
 
@@ -25,8 +26,11 @@ export function acknowledged(context: Context): Decision | undefined {
   // If the status lists no certificate, the expected token is empty and must not count as an acknowledgement.
   if (expected !== '' && given === expected && !isUnsaved) return undefined;
   const down = nodeDown(context);
-  const state = down?.reason === 'MachineUnknown' ? 'unreachable' : 'not healthy';
-  const awaits = down && `${down.node} is ${state}, and the rotation cannot continue past the hand-off without it`;
+  const unread = hasTimedOut(context.observation.machines.find(({ name }) => name === down?.node)?.talos)
+    ? 'did not answer in time'
+    : 'is unreachable';
+  const state = down?.reason === 'MachineUnknown' ? unread : 'is not healthy';
+  const awaits = down && `${down.node} ${state}, and the rotation cannot continue past the hand-off without it`;
   const ready = 'the new talosconfig and kubeconfig are ready; waiting for you to complete the hand-off';
   const wait: Blocker = {
     reason: 'AwaitingCredentials',
