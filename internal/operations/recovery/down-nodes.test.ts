@@ -12,7 +12,9 @@ function advice(
     unreachable: down.includes(name),
     problem,
   }));
-  return powerOnFor(anOperation({ status }), nodes, Date.parse(ago(0)))?.description;
+  const operation = anOperation({ status });
+  return powerOnFor({ ...operation, status: { ...operation.status, ...status } }, nodes, Date.parse(ago(0)))
+    ?.description;
 }
 
 const since = (seconds: number) => ({ history: [{ time: ago(seconds) }] });
