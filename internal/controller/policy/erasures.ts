@@ -1,19 +1,23 @@
-import type { Target } from '../../../api/v1alpha1/index.ts';
+import { isCaTarget, JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { RotationPolicySpec, RunKind } from '../../../api/v1alpha1/resources/index.ts';
 import type { ClusterContext } from '../../operations/cluster-view.ts';
 import { draftOperation } from '../../operations/operations.ts';
 import { specOf } from '../../operations/request.ts';
 import { unacceptedLosses } from '../../operations/workloads/reboot-losses.ts';
 import { ownTargets, type Yielded } from '../../policy/index.ts';
+import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { JOIN_DESCRIPTORS } from '../../rotation/join/targets.ts';
 import { lossAdvice, lossMessage } from '../../rotation/reboot/losses.ts';
+import { mayReboot as rebootsForCas } from '../../rotation/reboot/need.ts';
 import type { LiveFacts } from './live.ts';
 
-/** The secrets whose rotation reboots nodes, on some version of Talos. */
-const REBOOTING: readonly Target[] = ['etcd', 'talos-token'];
-
-/** Whether this kind of rotation may reboot a node. */
+/** Whether this kind of rotation may reboot a node, on some version of Talos. */
 export function mayReboot(spec: RotationPolicySpec, yielded: Yielded | undefined, kind: RunKind): boolean {
-  return ownTargets(spec, yielded, kind).some((target) => REBOOTING.includes(target));
+  const targets = ownTargets(spec, yielded, kind);
+  return (
+    rebootsForCas(descriptorsOf(targets.filter(isCaTarget))) ||
+    JOIN_TARGETS.some((target) => targets.includes(target) && JOIN_DESCRIPTORS[target].delivery?.by === 'reboot')
+  );
 }
 
 /** Asks of each kind of rotation what admission would ask of its operation. */

@@ -4,7 +4,7 @@ import type { Blocker } from '../decision.ts';
 import type { MachineObservation, Observation } from '../observation.ts';
 import type { BootChange } from '../track.ts';
 import { heldBy, joinTargets, nodeJoin, noteReturned, recordOf } from './state.ts';
-import { type Delivery, JOIN_DESCRIPTORS } from './targets.ts';
+import { type Delivery, deliveryTo, JOIN_DESCRIPTORS } from './targets.ts';
 
 type Observed = { readonly observation: Pick<Observation, 'machines' | 'operation'> };
 
@@ -30,7 +30,7 @@ function specialDeliveries(machines: readonly MachineObservation[]): Partial<Rec
   for (const node of machines.filter(isKnown)) {
     const join = nodeJoin(node);
     for (const target of JOIN_TARGETS) {
-      const delivery = join?.config[target] && JOIN_DESCRIPTORS[target].delivery?.(node, join);
+      const delivery = join?.config[target] && deliveryTo(target, node, join);
       if (delivery) found[target] = delivery;
     }
   }

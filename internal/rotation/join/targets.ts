@@ -17,8 +17,11 @@ export interface JoinDescriptor {
   readonly pairsWithTrustd: boolean;
   /** Whether it has a Secret in kube-system, which Talos creates and never deletes. */
   readonly hasSecret: boolean;
-  /** How the secret reaches this node if an ordinary apply cannot change it: by a reboot or by a trial. */
-  delivery?(node: KnownMachine, join: Pick<NodeJoin, 'usesKubeSpan'>): Delivery | undefined;
+  /** How the secret reaches a node on which an ordinary apply cannot change it: by a reboot or by a trial. */
+  readonly delivery?: {
+    readonly by: Delivery;
+    isNeeded(node: KnownMachine, join: Pick<NodeJoin, 'usesKubeSpan'>): boolean;
+  };
 }
 
 /** Every join secret. */
@@ -29,7 +32,7 @@ export const JOIN_DESCRIPTORS: Readonly<Record<JoinTarget, JoinDescriptor>> = {
     restartsKubernetes: false,
     pairsWithTrustd: true,
     hasSecret: false,
-    delivery: ({ talos }) => (talosHas(talos.value.version, 'rebootMode') ? 'reboot' : undefined),
+    delivery: { by: 'reboot', isNeeded: ({ talos }) => talosHas(talos.value.version, 'rebootMode') },
   },
   'bootstrap-token': {
     title: 'Kubernetes bootstrap token',
@@ -44,9 +47,19 @@ export const JOIN_DESCRIPTORS: Readonly<Record<JoinTarget, JoinDescriptor>> = {
     restartsKubernetes: false,
     pairsWithTrustd: false,
     hasSecret: false,
-    delivery: (_node, { usesKubeSpan }) => (usesKubeSpan ? 'mesh' : undefined),
+    delivery: { by: 'mesh', isNeeded: (_node, { usesKubeSpan }) => usesKubeSpan },
   },
 };
+
+/** How a secret reaches this node, unless an ordinary apply changes it. */
+export function deliveryTo(
+  target: JoinTarget,
+  node: KnownMachine,
+  join: Pick<NodeJoin, 'usesKubeSpan'>,
+): Delivery | undefined {
+  const { delivery } = JOIN_DESCRIPTORS[target];
+  return delivery?.isNeeded(node, join) ? delivery.by : undefined;
+}
 
 /** Whether these targets replace the token with which workers get their Talos API certificate. */
 export function changesTrustdToken(targets: readonly Target[]): boolean {

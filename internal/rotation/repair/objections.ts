@@ -8,7 +8,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine } from '../context.ts';
-import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
+import { type Delivery, deliveryTo } from '../join/targets.ts';
 import { changesEncryption } from '../keys/targets.ts';
 import { isAmong } from '../membership/approvals.ts';
 import { someNames } from '../names.ts';
@@ -107,9 +107,7 @@ export function secretObjection(seen: Seen): Objection | undefined {
     }
     const usesKubeSpan = stale.some(({ hasKubeSpan }) => hasKubeSpan);
     const needing = (how: Delivery): KnownMachine | undefined =>
-      machines
-        .filter(isKnown)
-        .find((node) => isStale(node) && JOIN_DESCRIPTORS[target].delivery?.(node, { usesKubeSpan }) === how);
+      machines.filter(isKnown).find((node) => isStale(node) && deliveryTo(target, node, { usesKubeSpan }) === how);
     if (needing('mesh') !== undefined && current.length * 2 <= planes.length) {
       return refused(
         'restoring the cluster identity one node at a time would split the KubeSpan mesh and stop etcd',

@@ -8,7 +8,7 @@ import {
 import { descriptorsOf } from '../ca/targets/index.ts';
 import { RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import { type Context, type KnownMachine, waitedSince } from '../context.ts';
-import { JOIN_DESCRIPTORS } from '../join/targets.ts';
+import { deliveryTo, JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { changesEncryption } from '../keys/targets.ts';
 import type { Change } from '../track.ts';
 import { isCutOffByDrift, revokedOn, servesEtcdAndApi, staleOn, usesRevoked } from './drift.ts';
@@ -107,5 +107,5 @@ export function change(context: Context, node: KnownMachine): Change | undefined
 /** Whether the node uses KubeSpan with an outdated cluster identity, and so finds no peers. */
 function isOutsideMesh(context: Context, node: KnownMachine, stale: readonly JoinTarget[]): boolean {
   const usesKubeSpan = repairOf(context).secrets.some((each) => each.machine === node.name && each.hasKubeSpan);
-  return stale.some((target) => JOIN_DESCRIPTORS[target].delivery?.(node, { usesKubeSpan }) === 'mesh');
+  return stale.some((target) => deliveryTo(target, node, { usesKubeSpan }) === 'mesh');
 }
