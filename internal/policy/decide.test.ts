@@ -121,7 +121,10 @@ describe('a scheduled RotationPolicy', () => {
   it.each<[string, (world: PolicyWorld) => unknown]>([
     ['Suspended', (world) => world.edit({ suspend: true })],
     ['ClusterNotReady', (world) => world.setReady('a', 'False')],
-    ['PolicyConflict', (world) => Object.assign(world.cluster(), { yielded: { 'etcd-encryption': 'older' } })],
+    [
+      'PolicyConflict',
+      (world) => Object.assign(world.cluster(), { yielded: { 'etcd-encryption': { name: 'older' } } }),
+    ],
   ])('starts no due rotation if suspended, in conflict, or the cluster is not Ready (%s)', (reason, arrange) => {
     const world = adopted();
     arrange(world);
@@ -159,6 +162,19 @@ describe('a scheduled RotationPolicy', () => {
     expect([world.step(WEEK), world.status()?.state]).toEqual([[], 'Rotating']);
     world.complete();
     expect(world.step()).toEqual([]);
+  });
+
+  it('promises no retry of an aborted rotation while it is suspended', () => {
+    const world = adopted();
+    world.step(WEEK);
+    world.report('a', { stage: 'Accepting' });
+    world.step();
+    world.cluster().operations = [];
+    world.policy.spec.suspend = true;
+
+    expect([world.step(), world.status()]).toMatchObject([[], { reason: 'Suspended' }]);
+    world.policy.spec.suspend = false;
+    expect([world.step(), world.status()]).toMatchObject([[], { reason: 'OperationAborted' }]);
   });
 
   it.each([

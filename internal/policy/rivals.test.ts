@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { RotationPolicySpec } from '../../api/v1alpha1/resources/index.ts';
 import { aSeed, HOUR, PolicyWorld, START } from '../../test/builders/policy.ts';
-import { yieldedBy } from './rivals.ts';
+import { conflictText, yieldedBy } from './rivals.ts';
 
 const DAY = 24 * HOUR;
+const OLDER = { name: 'older', isSuspended: false };
 
 /** Runs a policy for two weeks, and returns the kinds of rotation that it started on cluster `name`. */
 function startedBy(world: PolicyWorld, name = 'a'): string[] {
@@ -30,11 +31,16 @@ it('gives each secret to the oldest policy that lists it', () => {
     aPolicy('oldest', 1, { serviceAccount: {}, certificateAuthorities: {}, suspend: true }),
   ];
 
+  const oldest = { name: 'oldest', isSuspended: true };
+
   expect(all.map((policy) => yieldedBy(policy, all))).toEqual([
-    { talos: 'oldest', 'service-account': 'oldest', 'talos-token': 'middle' },
-    { 'service-account': 'oldest' },
+    { talos: oldest, 'service-account': oldest, 'talos-token': { name: 'middle', isSuspended: false } },
+    { 'service-account': oldest },
     {},
   ]);
+  expect(conflictText(yieldedBy(all[1], all))).toBe(
+    'nothing rotates service-account, because only the older policy oldest may, and it is suspended',
+  );
 });
 
 describe('a policy that shares a secret with an older one', () => {
@@ -42,7 +48,7 @@ describe('a policy that shares a secret with an older one', () => {
 
   it('rotates its other secrets and clusters, and names the shared secret', () => {
     const [world, same] = [0, 1].map(() => new PolicyWorld({ serviceAccount }, ['a', 'b']));
-    for (const each of [world, same]) each.cluster().yielded = { 'etcd-encryption': 'older' };
+    for (const each of [world, same]) each.cluster().yielded = { 'etcd-encryption': OLDER };
     const message = 'only the older policy older rotates etcd-encryption';
 
     expect([startedBy(world), startedBy(same, 'b')]).toEqual([
@@ -60,7 +66,7 @@ describe('a policy that shares a secret with an older one', () => {
 
   it('takes the secret over when the older policy is gone', () => {
     const world = new PolicyWorld();
-    world.cluster().yielded = { 'etcd-encryption': 'older' };
+    world.cluster().yielded = { 'etcd-encryption': OLDER };
     expect([startedBy(world), world.status()?.nextRun]).toEqual([[], undefined]);
 
     world.cluster().yielded = {};
@@ -73,7 +79,7 @@ describe('a policy that shares a secret with an older one', () => {
       etcdEncryption: undefined,
       certificateAuthorities: { targets: ['talos', 'etcd'] },
     });
-    world.cluster().yielded = { talos: 'older' };
+    world.cluster().yielded = { talos: OLDER };
     world.cluster().status.certificates = [
       { name: 'talos', fingerprint: 't', notBefore: START, notAfter: '2026-04-01T00:00:00Z' },
       { name: 'etcd', fingerprint: 'e', notBefore: START, notAfter: '2027-03-02T00:00:00Z' },
@@ -106,7 +112,7 @@ describe('a policy that shares a secret with an older one', () => {
     pair.seeds = [aSeed(1)];
 
     for (const world of [supplied, pair]) {
-      world.cluster().yielded = { 'etcd-encryption': 'older' };
+      world.cluster().yielded = { 'etcd-encryption': OLDER };
       world.step();
       world.rotateManually();
 

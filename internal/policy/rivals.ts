@@ -2,7 +2,13 @@ import type { Target } from '../../api/v1alpha1/index.ts';
 import type { RotationPolicy, RotationPolicySpec, RunKind } from '../../api/v1alpha1/resources/index.ts';
 
 /** The secrets that a policy lists but does not rotate on a cluster, each with the older policy that does. */
-export type Yielded = Readonly<Partial<Record<Target, string>>>;
+export type Yielded = Readonly<Partial<Record<Target, Owner>>>;
+
+/** The policy that a secret belongs to. */
+export interface Owner {
+  readonly name: string;
+  readonly isSuspended: boolean;
+}
 
 /** The kind of run that rotates each secret. */
 export const KIND_OF: Readonly<Record<Target, RunKind>> = {
@@ -41,18 +47,21 @@ export function yieldedBy(policy: RotationPolicy, selecting: readonly RotationPo
   return Object.fromEntries(
     listedTargets(policy.spec).flatMap((target) => {
       const owner = older.find(({ spec }) => listedTargets(spec).includes(target));
-      return owner ? [[target, owner.metadata.name]] : [];
+      return owner ? [[target, { name: owner.metadata.name, isSuspended: owner.spec.suspend }]] : [];
     }),
   );
 }
 
 /** Names the secrets that a policy yields on a cluster. Undefined if it yields none. */
 export function conflictText(yielded: Yielded = {}): string | undefined {
-  const parts = [...Map.groupBy(Object.entries(yielded), ([, owner]) => owner)].map(([owner, entries]) => {
+  const parts = [...Map.groupBy(Object.entries(yielded), ([, { name }]) => name)].map(([owner, entries]) => {
     const names = entries.map(([target]) =>
       KIND_OF[target as Target] === KIND_OF.talos ? `the ${target} CA` : target,
     );
-    return `only the older policy ${owner} rotates ${new Intl.ListFormat('en-GB').format(names)}`;
+    const secrets = new Intl.ListFormat('en-GB').format(names);
+    return entries.some(([, { isSuspended }]) => isSuspended)
+      ? `nothing rotates ${secrets}, because only the older policy ${owner} may, and it is suspended`
+      : `only the older policy ${owner} rotates ${secrets}`;
   });
   return parts.join('; ') || undefined;
 }

@@ -69,7 +69,8 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
   // Skip the retry delay after an abort if the pair's next key replaces a leaked one, unless the aborted rotation was
   // for that same next key.
   const isUrgent = side?.status.replacesLeakedKey === true && side.next !== status.abortedRevision;
-  if (retryAt > observation.now && !isUrgent)
+  // A suspended policy retries nothing, and `fleetGate` says so.
+  if (retryAt > observation.now && !isUrgent && !observation.policy.spec.suspend)
     return blocked('OperationAborted', `its operation was deleted; retrying after ${timestamp(retryAt)}`);
   if (cluster.unavailable !== undefined) return waiting('ClusterNotReady', cluster.unavailable);
   const other = cluster.operations.find((operation) => operation.status.phase !== 'Completed');

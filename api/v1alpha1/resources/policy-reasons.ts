@@ -12,7 +12,7 @@ export const POLICY_REASONS = {
   ClusterNotReady: 'The TalosCluster is missing, not Ready or cannot be read. See `kubectl describe taloscluster`.',
   ClusterBusy: 'Another operation is running on the cluster. The policy continues when it ends.',
   PolicyConflict:
-    'An older policy lists the same secret for this cluster, so only that policy rotates it. This policy still rotates its other secrets. Remove the secret or the cluster from one of them.',
+    'An older policy lists the same secret for this cluster, so only that policy rotates it, and none does while it is suspended. This policy still rotates its other secrets. Remove the secret or the cluster from one of them.',
   Rotating: 'An operation of this policy is running. Follow its TalosOperation.',
   OperationBlocked:
     'An operation is blocked, paused or past its progress deadline. Run `ichor operation explain` and fix the cause.',

@@ -58,6 +58,16 @@ it.each([
   expect([ready.reason, readyVerdict(nodes, ready.status === 'True' ? [] : ['cp1']).reason]).toEqual([reason, reason]);
 });
 
+it('names drift as the cause where a node that works is not ready', () => {
+  const machines = ['cp1', 'cp2'].map((name) => aMachine({ name }));
+  const secrets = { drift: [{ machine: 'cp2', line: 'cp2, talos-token: old' }], unread: new Map([['cp1', 'denied']]) };
+
+  expect(readyVerdict({ machines, secrets }, ['cp1', 'cp2'])).toMatchObject({
+    reason: 'MachinesNotReady',
+    message: 'not ready: cp1; drift from the secrets bundle on: cp2',
+  });
+});
+
 it('does not blame etcd alone if the node has another fault', () => {
   const nodes = { machines: [aMachine()], rebootRequired: ['cp1'], unhealthy: new Map([['cp1', member.message]]) };
 

@@ -80,11 +80,23 @@ export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict
   const planes = nodes.machines.filter((each) => machineReadiness(each, nodes).reason === 'ControlPlaneUnhealthy');
   if (planes.length > 0 && planes.length === notReady.length)
     return verdict('False', 'ControlPlaneUnhealthy', `etcd or the API server is unhealthy on: ${firstFew(notReady)}`);
-  if (notReady.length > 0) return verdict('False', 'MachinesNotReady', `not ready: ${firstFew(notReady)}`);
+  if (notReady.length > 0) return verdict('False', 'MachinesNotReady', unreadyText(nodes, notReady));
   const findings = messagesOf(nodes, ...FINDING_KINDS);
   if (findings.length > 0)
     return verdict('True', 'NeedsAttention', `all nodes are ready; found: ${firstFew(findings)}`);
   return verdict('True', 'Healthy', 'all nodes are ready');
+}
+
+/** The words for a node that works, but that is not Ready for Ichor until it is repaired. */
+const REPAIRABLE: Partial<Record<Verdict['reason'], string>> = {
+  ConfigurationDrift: 'drift from the secrets bundle on',
+  RebootRequired: 'a reboot is required on',
+};
+
+function unreadyText(nodes: Nodes, notReady: readonly string[]): string {
+  const reasons = new Map(nodes.machines.map((each) => [each.name, machineReadiness(each, nodes).reason]));
+  const byCause = Map.groupBy(notReady, (name) => REPAIRABLE[reasons.get(name) ?? 'Unreachable'] ?? 'not ready');
+  return [...byCause].map(([cause, names]) => `${cause}: ${firstFew(names)}`).join('; ');
 }
 
 /**

@@ -102,7 +102,8 @@ function withoutYielded({ targets, due }: Schedule, yielded: readonly Yielded[])
   const byDue = Map.groupBy(targets, (target) => {
     const owners = yielded.flatMap((each) => each[target as Target] ?? []);
     if (owners.length === 0) return due;
-    const left = `left to the older policy ${[...new Set(owners)].join(' or ')}`;
+    const names = owners.map(({ name, isSuspended }) => (isSuspended ? `${name} (suspended)` : name));
+    const left = `left to the older policy ${[...new Set(names)].join(' or ')}`;
     return owners.length === yielded.length ? left : `${due}, but ${left} on ${owners.length} of its clusters`;
   });
   return [...byDue].map(([text, each]) => ({ targets: each, due: text }));

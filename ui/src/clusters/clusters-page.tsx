@@ -7,7 +7,7 @@ import { Breakable } from '../components/command.tsx';
 import { Empty, Figures, Page } from '../components/layout.tsx';
 import { LoadedList, useNamespace } from '../components/namespace-field.tsx';
 import { Paged } from '../components/paged.tsx';
-import { words } from '../format.ts';
+import { localized, words } from '../format.ts';
 import { nextRunText } from '../policies/next-run.ts';
 import { clusterPath, operationPath } from '../routes.ts';
 import { ClusterBadges, LastCheck } from './cluster-badges.tsx';
@@ -139,13 +139,13 @@ function ClusterCard({
         <ClusterBadges cluster={cluster} isOffline={isOffline} />
         {failing && (
           <p>
-            <Breakable text={failing.message} />
+            <Breakable text={localized(failing.message)} />
             {alsoFailing.length > 0 && ` (and ${alsoFailing.length} more)`}
           </p>
         )}
         {blocked && activeOperation?.state === 'Blocked' && (
           <p className="sentence">
-            <Breakable text={blocked.message} />
+            <Breakable text={localized(blocked.message)} />
           </p>
         )}
         {cluster.policyProblems.map((problem) => (
@@ -156,7 +156,7 @@ function ClusterCard({
                 a reboot would erase pods or their data. <Link href={clusterPath(target)}>See what to do</Link>
               </>
             ) : (
-              <Breakable text={problem.message} />
+              <Breakable text={localized(problem.message)} />
             )}
           </p>
         ))}

@@ -6,7 +6,7 @@ import { usePermissions } from '../api/permissions.ts';
 import { Remedies } from '../components/command.tsx';
 import { ConfirmButton } from '../components/controls.tsx';
 import { MissingRight, Notice } from '../components/feedback.tsx';
-import { dateTime } from '../format.ts';
+import { dateTime, localized } from '../format.ts';
 
 export function Approval({ target, approval }: { target: ClusterRef; approval: PendingApproval }): ReactNode {
   const { name, revision, message, approvesAt, refusal, force } = approval;
@@ -23,7 +23,7 @@ export function Approval({ target, approval }: { target: ClusterRef; approval: P
     );
   return (
     <Notice tone="warning" icon="clock" title={`Key revision ${revision} is waiting for approval`}>
-      <p className="sentence">{message}</p>
+      <p className="sentence">{localized(message)}</p>
       {approvesAt !== undefined && <p>Automatic approval: {dateTime(approvesAt)}</p>}
       {refusal !== '' && <p>It cannot be approved now: {refusal}</p>}
       {force && mayApprove && (
