@@ -57,6 +57,7 @@ describe("the cluster's findings", () => {
       { kind: 'NotReady', message: 'etcd has lost quorum' },
       { kind: 'NotReady', message: 'cp3 is unreachable' },
       { kind: 'NotReady', message: 'etcd on cp2 is not running' },
+      { kind: 'Unreadable', message: 'the list of nodes is incomplete', causedBy: 'NotReady' },
     ];
 
     expect(problems(withFindings(unknown, findings), [], undefined)).toEqual([

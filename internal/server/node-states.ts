@@ -1,4 +1,4 @@
-import { isBeingAborted, isRepair, QUORUM_LOST, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { isBeingAborted, isRepair, outageOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { ClusterOverview, NodeOverview } from '../operations/fleet/fleet.ts';
 import { isUnderWay } from '../operations/operations.ts';
 import type { Stop } from '../operations/status/progress.ts';
@@ -65,7 +65,7 @@ export function gridOf(
  * findings know their faults. A node that merely differs from the bundle is not called unready.
  */
 export function withFindings(nodes: readonly NodeOverview[], findings: ClusterOverview['findings']): NodeOverview[] {
-  const isQuorumLost = findings.some(({ message }) => message === QUORUM_LOST);
+  const isQuorumLost = outageOf(findings) === 'no-quorum';
   // A TalosCluster does not store the nodes of a finding, but its message begins with the node.
   const byNode = Map.groupBy(findings, ({ message }) => /^(?:etcd on )?([^\s,:]+)/.exec(message)?.[1]);
   return nodes.map((node) => {

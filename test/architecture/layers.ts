@@ -97,7 +97,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'ui',
     'vite',
     'proto/generated/ichor',
-    'api/v1alpha1/quorum.ts',
+    'api/v1alpha1/outage.ts',
     'api/v1alpha1/targets.ts',
     '@connectrpc',
     '@bufbuild/protobuf',

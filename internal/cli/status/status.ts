@@ -1,4 +1,4 @@
-import { type Assessment, QUORUM_LOST } from '../../../api/v1alpha1/index.ts';
+import { type Assessment, outageOf, QUORUM_LOST } from '../../../api/v1alpha1/index.ts';
 import { type BelievedStatus, believedStatus, type ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
@@ -124,8 +124,7 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
   const hasMore = isExplained && findings.some(({ detail, causedBy }) => detail ?? causedBy);
   const isOutdated = findings.some(({ kind }) => kind === 'StoreOutdated');
   const isDriftElsewhere = drift.length === 0 && (isOutdated || findings.some(({ kind }) => kind === 'Drift'));
-  const lacksQuorum = findings.some(({ message }) => message === QUORUM_LOST);
-  const unread = lacksQuorum ? `(${QUORUM_LOST})` : '(no control plane is reachable)';
+  const unread = outageOf(findings) === 'no-quorum' ? `(${QUORUM_LOST})` : '(no control plane is reachable)';
   const unnamed = isOutdated ? '(no control plane could be read with this bundle)' : unread;
   return [
     `cluster ${cluster ?? unnamed} in ${location}`,

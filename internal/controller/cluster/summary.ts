@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Finding, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   type KeyChange,
   MOST_FINDINGS_OF_A_KIND,
@@ -7,6 +7,8 @@ import {
   type TalosClusterStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { interruptedMessage } from '../../operations/admission/store.ts';
+import { withKeptExposure } from '../../operations/status/kept-exposure.ts';
+import { isKnown } from '../../rotation/context.ts';
 import { KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
 import { fingerprintOfKeys, nextStepCommands } from '../../store/kubernetes/index.ts';
 import { rotating, type Verdict, verdict } from '../conditions.ts';
@@ -43,8 +45,8 @@ export interface ClusterFacts {
 }
 
 /**
- * The status that follows from these facts. No condition depends on the previous status, except that the last known
- * certificates stay while the bundle cannot be read, so that expiry alerts keep working.
+ * The status that follows from these facts. So that alerts keep working, the last known certificates stay while the
+ * bundle cannot be read, and the leaked secrets while their nodes cannot. Nothing else depends on the previous status.
  */
 export function statusOf({ metadata, status: before }: TalosCluster, facts: ClusterFacts): TalosClusterStatus {
   const { keys, nodes, changing, stranded, now } = facts;
@@ -60,7 +62,9 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
   const bundleFingerprint = keys ? fingerprintOfKeys(keys.bundle, keys.files) : before?.bundleFingerprint;
   const backup = backupVerdict(metadata, keys?.notBackedUp);
   const { ready, drifted } = healthOf(facts);
-  const { findings, next } = assessmentOf(nodes);
+  const { findings: found, next } = assessmentOf(nodes);
+  const unchecked = nodes.machinesIncomplete === undefined ? nodes.machines.filter((each) => !isKnown(each)) : 'all';
+  const findings = withKeptExposure<Finding>(before?.findings ?? [], found, unchecked);
   const conditions = [
     { type: 'Ready', ...ready },
     { type: 'Healthy', ...healthyVerdict(nodes, ready) },
@@ -69,7 +73,7 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
     { type: 'BundleBackupStale', ...backup },
     { type: 'BundleSecretStale', ...facts.secret },
     { type: 'EtcdDataEncryptionUpToDate', ...upToDate },
-    { type: 'SecretsExposed', ...exposureVerdict(nodes) },
+    { type: 'SecretsExposed', ...exposureVerdict({ ...nodes, assessment: { findings } }) },
     { type: 'WorkloadsFailing', ...workloadsVerdict(nodes) },
   ];
   return {

@@ -1,3 +1,4 @@
+import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { mergeChanges } from '../../rotation/history/changes.ts';
 import { missedLeaks } from '../../rotation/history/leak-order.ts';
@@ -24,6 +25,8 @@ export interface Exposure {
   readonly exposed: readonly ExposedSecret[];
   /** Nodes that may hold a listed secret, because their config could not be read. */
   readonly unread: readonly string[];
+  /** The targets whose listed secret the store still holds, whatever the nodes show. */
+  readonly stored: readonly Target[];
   /** Whether any secret is listed. */
   readonly hasLeaked: boolean;
 }
@@ -63,7 +66,7 @@ export async function readExposure(
   machines: readonly MachineObservation[],
 ): Promise<Exposure> {
   const leaked = await knownLeaks(store, session, machines);
-  if (leaked.length === 0) return { exposed: [], unread: [], hasLeaked: false };
+  if (leaked.length === 0) return { exposed: [], unread: [], stored: [], hasLeaked: false };
   const found = await Promise.all(
     machines.map(async (machine) => {
       const held = machine.talos.known ? await secretsOnNode(session, machine).catch(() => undefined) : undefined;
@@ -75,7 +78,9 @@ export async function readExposure(
   const onNodes = found.flatMap(({ name, held = [] }) => held.map((secret) => ({ name, ...secret })));
   const byFingerprint = Map.groupBy(onNodes, ({ fingerprint }) => fingerprint);
   // Two targets may share a leaked key that is listed only once, so report it for each target that uses it.
-  const exposed = withCurrentFingerprints(leaked, current).flatMap((entry) =>
+  const entries = withCurrentFingerprints(leaked, current);
+  const listed = new Set(entries.map(({ fingerprint }) => fingerprint));
+  const exposed = entries.flatMap((entry) =>
     [...Map.groupBy(byFingerprint.get(entry.fingerprint) ?? [], ({ target }) => target)].map(([target, holders]) => ({
       ...entry,
       target,
@@ -86,6 +91,7 @@ export async function readExposure(
   return {
     exposed,
     unread: found.filter(({ held }) => held === undefined).map(({ name }) => name),
+    stored: TARGETS.filter((target) => current.some((each) => each.target === target && listed.has(each.fingerprint))),
     hasLeaked: true,
   };
 }

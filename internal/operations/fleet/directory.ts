@@ -10,6 +10,7 @@ import { OperationError } from '../error.ts';
 import { isBundleBackupStale } from '../export/directory.ts';
 import { findOperation, operationUnderWay } from '../operations.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale/stale-copies.ts';
+import { withKeptExposure } from '../status/kept-exposure.ts';
 import { readMaterials } from '../status/materials.ts';
 import type { Stop } from '../status/progress.ts';
 import type { AssessmentPorts } from '../status/read-assessment.ts';
@@ -159,7 +160,9 @@ async function takeSurvey(
     using view = createClusterView(ports);
     const status = await clusterStatus({ ...ports, view });
     const { machines, drift, incomplete, operation, workloads, next: step } = status;
-    const findings = withUnverified(status.findings, unverifiedText({ items: workloads?.items ?? [] }));
+    const unchecked = incomplete === null ? machines.filter(({ problem }) => problem !== null) : 'all';
+    const found = withUnverified(status.findings, unverifiedText({ items: workloads?.items ?? [] }));
+    const findings = withKeptExposure(previous.findings, found, unchecked);
     const nodes = machines.map(({ name, role, address, version, problem, node, unhealthy }) => ({
       name,
       role,
@@ -191,6 +194,7 @@ async function takeSurvey(
     const pastReturn = stopped && !(await abortability(stopped, view)).abandonable ? stopped.metadata.name : undefined;
     return { checkedAt, drift, findings, next, problem, pastReturn, nodes: nodes.length > 0 ? nodes : lastKnown };
   } catch (error) {
-    return { ...UNREAD, checkedAt, problem: messageOf(error), nodes: lastKnown };
+    const findings = withKeptExposure(previous.findings, [], 'all');
+    return { ...UNREAD, findings, checkedAt, problem: messageOf(error), nodes: lastKnown };
   }
 }

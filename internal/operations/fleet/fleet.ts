@@ -79,7 +79,7 @@ export interface ClusterOverview {
   readonly checkedAt: string | undefined;
   readonly drift: readonly string[];
   /** The cluster's assessment. */
-  readonly findings: readonly Pick<Finding, 'kind' | 'message' | 'detail' | 'causedBy' | 'operation'>[];
+  readonly findings: readonly Pick<Finding, 'kind' | 'message' | 'detail' | 'causedBy' | 'operation' | 'nodes'>[];
   readonly next: TalosClusterStatus['next'];
   readonly problem: string;
   readonly backupStale: boolean;

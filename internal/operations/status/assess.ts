@@ -1,4 +1,4 @@
-import { FINDING_KINDS, type Finding, type Target } from '../../../api/v1alpha1/index.ts';
+import { FINDING_KINDS, type Finding, NO_CONTROL_PLANE, type Target } from '../../../api/v1alpha1/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
@@ -25,6 +25,11 @@ export function exposureFindings(exposed: readonly ExposedSecret[]): Finding[] {
     targets: targetsOf(group),
     nodes: [...new Set(group.flatMap(({ nodes }) => nodes))],
   }));
+}
+
+function presumedFindings(targets: readonly Target[]): Finding[] {
+  const message = `the leaked ${targets.join(', ')} in the bundle, and so probably on the nodes that could not be read`;
+  return targets.length > 0 ? [{ kind: 'Exposed', message, targets: [...targets] }] : [];
 }
 
 function storeFindings({ underWay, stranded, lost, partial }: Stored): Finding[] {
@@ -58,6 +63,7 @@ function nodeFindings(nodes: Compared): Finding[] {
       ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated, nodes.unordered), targets: [...outdated] }]
       : []),
     ...exposureFindings(exposed),
+    ...presumedFindings(nodes.presumed ?? []),
     ...drift.map(({ line }): Finding => ({ kind: 'Drift', message: line })),
     ...(nodes.revived ?? []).map((target): Finding => {
       const message = `the bundle and the control planes are back on a ${target} secret that a rotation replaced`;
@@ -72,6 +78,7 @@ function nodeFindings(nodes: Compared): Finding[] {
     ...notReady.flatMap(({ name, isApiServer }) =>
       each('NotReady', [name], isApiServer ? 'has an API server that is not ready' : 'is not Ready'),
     ),
+    ...(nodes.hasNoPlane ? [{ kind: 'Unreadable' as const, message: NO_CONTROL_PLANE }] : []),
     ...(nodes.silentApiServers ?? []).map(({ name, error }): Finding => {
       return { kind: 'Unreadable', message: `kube-apiserver on ${name} does not answer`, detail: error, nodes: [name] };
     }),

@@ -79,9 +79,14 @@ function causeOf(
   }
   if (finding.kind !== 'Unreadable') return undefined;
   if (outdated.includes('talos') && (name === undefined || untrusted.includes(name))) return 'StoreOutdated';
-  if (name === undefined && nodes.etcd?.some(({ kind }) => kind === 'quorum') && finding.message === INCOMPLETE)
-    return 'NotReady';
+  if (finding.message === INCOMPLETE) return whyUnlisted(nodes);
   return name !== undefined && all.some((each) => blockOf(each, errors).node === name) ? 'Blocked' : undefined;
+}
+
+/** The cause of an incomplete list of nodes. `outageOf` reads it. */
+function whyUnlisted({ etcd = [], hasNoPlane }: Compared): Finding['kind'] | undefined {
+  if (etcd.some(({ kind }) => kind === 'quorum')) return 'NotReady';
+  return hasNoPlane ? 'Unreadable' : undefined;
 }
 
 /** A message up to the error that it quotes. */

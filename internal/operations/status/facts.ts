@@ -53,6 +53,8 @@ export interface Compared extends Components {
   /** The secrets for which both the store and the control planes have reverted to a value that a rotation replaced. */
   readonly revived?: readonly Target[];
   readonly exposed: readonly ExposedSecret[];
+  /** The leaked secrets that the store still holds, if no control plane could be read to look for them. */
+  readonly presumed?: readonly Target[];
   readonly drift: readonly Drift[];
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
@@ -67,6 +69,8 @@ export interface Compared extends Components {
   readonly incomplete?: string | undefined;
   /** Whether no node and no endpoint answers at all. */
   readonly isUnreachable?: boolean;
+  /** Whether no control plane answers, so that the nodes cannot be listed. */
+  readonly hasNoPlane?: boolean;
   readonly leftOut?: LeftOut | undefined;
 }
 

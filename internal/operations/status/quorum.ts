@@ -10,15 +10,19 @@ export function unreachableText(name: string): string {
   return `${name} is unreachable`;
 }
 
+/** The control planes. An endpoint counts as one unless its config says otherwise. */
+export function planesAmong(machines: readonly MachineObservation[]): MachineObservation[] {
+  return machines.filter(
+    ({ role, talos }) => role === 'controlplane' && (!talos.known || talos.value.apiServerPort !== undefined),
+  );
+}
+
 /**
  * The loss of quorum, followed by the control planes that cannot be read. Empty unless some member can be read, none
  * of those is healthy, and no API server is ready. The fault of an only member says enough.
  */
 export function quorumFaults(machines: readonly MachineObservation[]): EtcdFault[] {
-  // An endpoint counts as a control plane unless its config says otherwise.
-  const planes = machines.filter(
-    ({ role, talos }) => role === 'controlplane' && (!talos.known || talos.value.apiServerPort !== undefined),
-  );
+  const planes = planesAmong(machines);
   const read = planes.filter(isKnown);
   const isDown = (plane: MachineObservation): boolean =>
     memberFault(plane)?.reason === 'EtcdNotWhole' && !(plane.apiServer?.known && plane.apiServer.value.ready);

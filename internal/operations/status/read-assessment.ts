@@ -1,4 +1,4 @@
-import type { Assessment, Finding, NextStep, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Assessment, Finding, NextStep, TalosOperation, Target } from '../../../api/v1alpha1/index.ts';
 import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { OnActivity } from '../../engine/activity.ts';
 import { unrepairedDrift } from '../../engine/history/unrepaired-drift.ts';
@@ -32,6 +32,7 @@ import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
+import { planesAmong } from './quorum.ts';
 import { unexportedKeyFindings } from './unexported-key.ts';
 import { assessWorkloads } from './workload-findings.ts';
 
@@ -79,6 +80,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   const running = operations.find(({ metadata }) => metadata.uid === stored.underWay?.metadata.uid) ?? stored.underWay;
   // Fall back to the endpoints if no Node is listed, as when no control plane accepts the store's credentials.
   const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
+  const planes = planesAmong(answering);
   const order = await readOutdated(store, view.session, answering, { drift: drifted });
   const drift = report?.drift ?? [...driftOf(seen), ...secrets.drift];
   const unrepaired =
@@ -88,6 +90,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     unordered: order.unordered,
     revived: order.revived.filter((target) => !exposure.exposed.some((each) => each.target === target)),
     exposed: exposure.exposed,
+    presumed: presumedLeaks(exposure, seen.machines, order.targets),
     drift: [...drift, ...unrepaired],
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
@@ -105,6 +108,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     wrongLabels: wrongLabels(seen),
     incomplete: seen.machinesIncomplete,
     isUnreachable: answering.length > 0 && isOutOfReach({ machines: answering }),
+    hasNoPlane: seen.machinesIncomplete !== undefined && planes.length > 0 && isOutOfReach({ machines: planes }),
     leftOut: leftOutOf(operations, observation.machines),
   };
   const back = approvedSinceRotation(operations);
@@ -136,6 +140,16 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   };
   const assessment = { ...ofWorkloads, findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure, judged: judged.operations };
+}
+
+/** Only a control plane holds every secret, so until one is read, a leaked secret in the store counts as in use. */
+function presumedLeaks(
+  { stored, exposed, unread }: Exposure,
+  machines: Observation['machines'],
+  outdated: readonly Target[],
+): Target[] {
+  if (outdated.length > 0 || planesAmong(machines).some(({ name }) => !unread.includes(name))) return [];
+  return stored.filter((target) => !exposed.some((each) => each.target === target));
 }
 
 /** An export needs no healthy cluster, so it is the thing to do while the controller works. */

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { outageOf } from '../../../api/v1alpha1/index.ts';
 import { readFinishedAbort } from '../../../internal/operations/finished-abort.ts';
+import { stopEtcd } from '../../../internal/simulator/index.ts';
 import { leave } from '../../../internal/simulator/topology.ts';
 import { powerOff, powerOn } from '../../../internal/simulator/transitions.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
@@ -93,6 +95,38 @@ describe('two of three control planes that are powered off', () => {
     const { stdout } = await ichor('cluster status');
 
     expect(stdout).toMatch(/etcd has lost quorum\n.*cp2 is unreachable\n.*cp3 is unreachable\n.*etcd on cp1 /);
+  });
+});
+
+describe('a cluster whose operation was aborted', () => {
+  it('keeps its leak on the page and in the status while no control plane answers', async () => {
+    const { world, management, operations, rotate, until, ichor, call } = await aManagedCluster();
+    await rotate('leak', { targets: ['talos'], compromised: true });
+    await until('leak', 'AwaitingCredentials');
+    await operations.delete('leak');
+    await management.wait(120_000);
+    powerOff(world, world.find('cp1'), undefined);
+    await call('getCluster', {});
+    await management.wait(60_000);
+
+    const { findings } = (await call('getCluster', {})).cluster;
+    expect([findings[0].kind, outageOf(findings)]).toEqual(['Exposed', 'no-control-plane']);
+    expect((await ichor('cluster status')).stdout).toMatch(/EXPOSED: the leaked talos.*\n.*no control plane answers/);
+  });
+
+  it('gets the advice for a lost quorum, and none to power a node on', async () => {
+    const { world, ichor, stopIn, until, sleep } = await aTroubledCluster(3, 0);
+    await stopIn('AwaitingCredentials', 'cluster rotate --only talos');
+    for (const name of ['cp2', 'cp3']) stopEtcd(world, world.find(name));
+    await sleep(60_000);
+    const end = world.clock.now() + 90_000;
+    await until('operation abort --yes', () => world.clock.now() > end);
+
+    for (const command of ['cluster status', 'operation explain']) {
+      const { stdout } = await ichor(command);
+      expect(stdout).toMatch(/talosctl -n 10.5.0.1,10.5.0.2,10.5.0.3 service etcd/);
+      expect(stdout).not.toMatch(/power on/i);
+    }
   });
 });
 

@@ -1,5 +1,5 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
-import { QUORUM_LOST } from '../../../api/v1alpha1/quorum.ts';
+import { type Outage, outageOf, QUORUM_LOST } from '../../../api/v1alpha1/outage.ts';
 import type { Cluster, Material, PolicyProblem } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { DAY_MS } from '../format.ts';
 
@@ -37,7 +37,7 @@ const KINDS: Readonly<Record<string, Finding & { readonly title: string }>> = {
   Drift: { tone: 'warning', label: 'Drift', title: 'Nodes differ from the secrets bundle' },
   Unconfirmed: { tone: 'warning', label: 'Unconfirmed node', title: 'Nodes are not confirmed after a leak' },
   RebootRequired: { tone: 'warning', label: 'Reboot required', title: 'Control planes need a reboot' },
-  NotReady: { tone: 'danger', label: 'Node not ready', title: 'Nodes are not ready' },
+  NotReady: { tone: 'danger', label: 'Unhealthy', title: 'A node or etcd is unhealthy' },
   Unreadable: { tone: 'warning', label: 'Not fully checked', title: 'The cluster is not fully checked' },
 };
 
@@ -46,7 +46,11 @@ const REFUSED_RESPONSE = {
   label: 'Leak response refused',
   title: 'A leak response was refused',
 } as const;
-const NO_QUORUM = { tone: 'danger', label: 'No quorum', title: QUORUM_LOST } as const;
+/** The looks that replace that of a kind during an outage. Each title repeats the message of the first finding. */
+const OUTAGES: Readonly<Record<Outage, typeof KINDS>> = {
+  'no-quorum': { NotReady: { tone: 'danger', label: 'No quorum', title: QUORUM_LOST } },
+  'no-control-plane': { Unreadable: { tone: 'danger', label: 'Unreachable', title: 'No control plane answers' } },
+};
 const NOT_READY = { tone: 'danger', label: 'Not ready', title: 'The cluster is not ready' } as const;
 
 /** One underlying problem of a cluster, with the findings that it explains. */
@@ -63,17 +67,18 @@ export interface Cause extends Finding {
 export function causesOf({ findings, problem }: Cluster): Cause[] {
   const roots = findings.filter(({ causedBy, message }) => causedBy === '' && message !== problem);
   const explaining = problem === '' ? undefined : roots.find(({ operation }) => operation === '');
+  const outage = outageOf(findings);
   const looks = new Map(roots.map(lookOf).map((look) => [look.title, look]));
   const causes = [...looks.values()].map((look): Cause => {
     const own = roots.filter((each) => lookOf(each).title === look.title);
     const effects = findings.filter(({ causedBy }) => causedBy === own[0]?.kind && look !== REFUSED_RESPONSE);
     const errors = [...own, ...effects].map(({ detail }) => detail);
     const explains = explaining !== undefined && own.includes(explaining);
-    const messages = own.map(({ message }) => message);
+    const shown = (outage && OUTAGES[outage][own[0]?.kind ?? '']) || look;
     return {
-      ...(messages.includes(QUORUM_LOST) ? NO_QUORUM : look),
+      ...shown,
       ...(explains && { tone: 'danger' }),
-      messages: messages.filter((message) => message !== QUORUM_LOST),
+      messages: own.map(({ message }) => message).filter((message) => message !== shown.title.toLowerCase()),
       details: [...effects.map(({ message }) => message), ...errors, explains ? problem : ''].filter(Boolean),
       operations: [...new Set(own.map(({ operation }) => operation))].filter(Boolean),
     };
