@@ -15,7 +15,8 @@ export const RESOURCE_REASONS = {
     'A rotation record remains, but its operation is gone. Create an operation of the same type to finish the rotation.',
   Unreachable:
     'The Talos or Kubernetes API does not answer or is not trusted. Check the addresses, the network and the bundle.',
-  MachinesNotReady: 'At least one node is not ready, has drifted from the bundle or needs a reboot. The message says which. See `kubectl get talosmachines`.',
+  MachinesNotReady:
+    'At least one node is not ready, has drifted from the bundle or needs a reboot. The message says which. See `kubectl get talosmachines`.',
   ControlPlaneUnhealthy: "A control plane's etcd member or API server is unhealthy. See `ichor cluster status`.",
   NodeNotReady: 'Kubernetes reports the Node as not Ready. See `kubectl describe node`.',
   CARotationInProgress: 'A CA rotation is running. Follow its TalosOperation.',
