@@ -125,7 +125,7 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
     const own = reportedRemedies(decision, observation);
     const quorum = await forLostQuorum(observation, live);
     const remedies = (own && (await withStoreFirst(own, live)))?.map((each) =>
-      quorum !== undefined && each.description === REACH_CONTROL_PLANE ? fix(quorum) : each,
+      quorum !== undefined && each.description.startsWith(REACH_CONTROL_PLANE) ? fix(quorum) : each,
     );
     const reported = { ...decision, ...explainedText(decision, observation, own) };
     const explanation = withFaultFirst(explain(operation, reported, remedies, observation.machines), observation);

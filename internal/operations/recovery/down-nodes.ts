@@ -56,7 +56,7 @@ export function powerOn(down: readonly string[], nodes: readonly NodeReach[]): R
 }
 
 /** Whether there are such nodes, and each failed with a timeout. */
-export function haveTimedOut(nodes: readonly NodeReach[]): boolean {
+function haveTimedOut(nodes: readonly NodeReach[]): boolean {
   return nodes.length > 0 && nodes.every(({ problem = '' }) => isTimeout(problem));
 }
 

@@ -25,11 +25,11 @@ import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
 import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
 import { apiServerAdvice, etcdAdvice, quorumAdvice, removeMember, STALE_SERVICES } from './component-advice.ts';
-import { haveTimedOut, powerOn, powerOnFor, withLoss } from './down-nodes.ts';
+import { powerOn, powerOnFor, withLoss } from './down-nodes.ts';
 import { outdatedStep } from './outdated-store.ts';
 
-function noAnswer({ reach = [] }: Compared): NextStep {
-  const slow = haveTimedOut(reach) ? ' Every call timed out, so this host or the network may only be slow.' : '';
+function noAnswer({ isSlow }: Compared): NextStep {
+  const slow = isSlow ? ' Every call timed out, so this host or the network may only be slow.' : '';
   return fix(
     `No node answers.${slow} ${CHECK_ROUTE} Then check the cluster's Talos endpoints, that the control planes are running, and that their TCP port 50000 is open.`,
   );

@@ -69,6 +69,8 @@ export interface Compared extends Components {
   readonly incomplete?: string | undefined;
   /** Whether no node and no endpoint answers at all. */
   readonly isUnreachable?: boolean;
+  /** Whether each of them failed with a timeout. */
+  readonly isSlow?: boolean;
   /** Whether no control plane answers, so that the nodes cannot be listed. */
   readonly hasNoPlane?: boolean;
   readonly leftOut?: LeftOut | undefined;

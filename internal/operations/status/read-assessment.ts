@@ -11,6 +11,7 @@ import type { Observation } from '../../rotation/observation.ts';
 import { hasRefusedSource, isRefused } from '../../rotation/queue.ts';
 import { isOutOfReach } from '../../rotation/remedies/nodes.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
+import { hasTimedOut } from '../../rotation/timeouts.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
@@ -108,6 +109,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     wrongLabels: wrongLabels(seen),
     incomplete: seen.machinesIncomplete,
     isUnreachable: answering.length > 0 && isOutOfReach({ machines: answering }),
+    isSlow: answering.every(({ talos }) => hasTimedOut(talos)),
     hasNoPlane: seen.machinesIncomplete !== undefined && planes.length > 0 && isOutOfReach({ machines: planes }),
     leftOut: leftOutOf(operations, observation.machines),
   };

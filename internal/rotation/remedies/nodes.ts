@@ -8,7 +8,7 @@ import type { MachineObservation, Observation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
 import { mayAdviseReboot, rebootCostsQuorum, runsEtcd } from '../reboot/quorum.ts';
-import { hasTimedOut, timeoutText } from '../timeouts.ts';
+import { hasLasted, hasTimedOut, isTimeout, timeoutText } from '../timeouts.ts';
 import {
   exclude,
   forReturned,
@@ -67,7 +67,7 @@ function downFirst(context: Context, remedies: readonly Remedy[]): Remedy[] {
 }
 
 function forCauses(context: Context, blocker: Blocker): Remedy[] {
-  if (context.observation.machines.length === 0) return [fix(REACH_CONTROL_PLANE), restore(context)];
+  if (context.observation.machines.length === 0) return forNoNode(context);
   const strays = forStrayNode(context);
   if (strays.length > 0) return strays;
   const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
@@ -86,6 +86,13 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
       .filter((machine) => !rolledBack.includes(machine))
       .map((machine) => reboot(context, machine)),
   ];
+}
+
+function forNoNode(context: Context): Remedy[] {
+  const { machinesIncomplete = '', operation, now } = context.observation;
+  if (!isTimeout(machinesIncomplete) || hasLasted(operation.status, now, true))
+    return [fix(REACH_CONTROL_PLANE), restore(context)];
+  return [fix(`${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`)];
 }
 
 /** No API server lists the Nodes while etcd is down on every control plane, so the advice is then about etcd. */

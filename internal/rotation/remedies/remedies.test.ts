@@ -64,6 +64,16 @@ describe('the remedies for a blocked rotation', () => {
     expect(texts.join().includes('recover etcd from a snapshot')).toBe(hasWaited);
   });
 
+  it('advise no restore if the call that lists the nodes has only just timed out', () => {
+    const machinesIncomplete = 'unreachable: Kubeconfig on 192.0.2.1: cannot connect: no answer within 10000 ms';
+    const observation = { ...anObservation({ stage: 'Pending' }), machines: [], machinesIncomplete };
+
+    const text = adviceText({ remedies: remediesFor({ reason: 'MachineListIncomplete', message: '' }, observation) });
+
+    expect(text).toContain('timed out');
+    expect(text).not.toContain('snapshot');
+  });
+
   it('say that aborting the response to a leak leaves the leaked secrets valid', () => {
     const observation = withOperation(off('w1', 'Accepting'), { spec: { rotation: { compromised: true } } });
 
