@@ -42,9 +42,14 @@ export function isDocumentName(name: string): boolean {
   return /^[a-z0-9][-a-z0-9]{0,122}\.yaml$/.test(name) && name !== 'secrets.yaml' && name !== 'rotation.yaml';
 }
 
-/** Whether a document is a damaged file that Ichor has set aside. */
+/** Whether a document is a file that Ichor has set aside. It may be intact, and only encrypted for another key. */
 export function isDamagedCopy(name: string): boolean {
-  return /^damaged-[0-9a-f]{8}-/.test(name);
+  return originalName(name) !== name;
+}
+
+/** The name that a file had before Ichor set it aside. */
+export function originalName(name: string): string {
+  return name.replace(/^damaged-[0-9a-f]{8}-/, '');
 }
 
 /** Throws a `malformed` StoreError if the document name is invalid. `where` names the store. */

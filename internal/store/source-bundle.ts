@@ -115,6 +115,11 @@ export async function readSetAside(store: Reader, source: SecretsBundle): Promis
   return (hasFingerprint(source, stored?.fingerprint) && stored?.setAside) || [];
 }
 
+/** Whether the store has a partial rotation after which the bundle has changed again. */
+export async function isOvertakenPartial(store: Reader, bundle: SecretsBundle): Promise<boolean> {
+  return (await store.readDocument(PARTIAL_DOCUMENT)) !== undefined && !(await readCurrent(store, bundle));
+}
+
 async function readCurrent(store: Reader, bundle: SecretsBundle): Promise<z.infer<typeof Document> | undefined> {
   const stored = await readTyped(store, PARTIAL_DOCUMENT, Document);
   return hasFingerprint(bundle, stored?.bundle) ? stored : undefined;

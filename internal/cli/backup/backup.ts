@@ -23,6 +23,7 @@ import { setAsideDamaged } from '../../operations/recovery/leftovers.ts';
 import { type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/documents.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
+import { setAsideKeyNotes } from '../../store/set-aside.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import { countOption } from '../count-option.ts';
@@ -131,6 +132,7 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   const to = resolve(environment.workingDirectory, named ?? argument);
   await using target = await openTarget({ ...invocation, argument: undefined }, { bundle: true, readOnly: true });
   if (target.kind === 'directory') await refuseOwnFile(to, target.directory);
+  for (const note of await setAsideKeyNotes(target.store, 'decrypt again')) output.say(`warning: ${note}`);
   const listed = (await readBackups(target.store)).find(({ name }) => name === argument);
   const from = listed?.path ?? given;
   if (!existsSync(from)) throw listed ? movedBackup(listed) : unknownBackup(argument);

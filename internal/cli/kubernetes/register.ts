@@ -9,6 +9,7 @@ import { writeRegistration } from '../../operations/registration.ts';
 import { findBundle } from '../../store/index.ts';
 import { connectManagement, listClusters, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { ownCluster } from '../../store/kubernetes/own-cluster.ts';
+import { setAsideKeyNotes } from '../../store/set-aside.ts';
 import { defaultKubeconfigsOf } from '../access.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
@@ -140,6 +141,7 @@ async function fromDirectory(
   { store, files }: OpenCluster,
 ): Promise<Source> {
   await checkIdle(store);
+  for (const note of await setAsideKeyNotes(store, 'register again')) output.say(`warning: ${note}`);
   const [document, talosconfig] = [await store.readBundle(), await store.readTalosconfig()];
   const context = contextIn(talosconfig);
   if (flag(options, 'offline'))

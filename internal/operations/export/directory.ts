@@ -10,6 +10,7 @@ import type { ClusterStore, EmbeddedStore } from '../../store/index.ts';
 import { readExportedDocuments } from '../../store/merge-documents.ts';
 import { whyOutdated } from '../../store/outdated-bundle.ts';
 import { readRetiredKeys } from '../../store/retired-keys.ts';
+import { setAsideKeyNotes } from '../../store/set-aside.ts';
 import { OperationError } from '../error.ts';
 import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
 import { readSources } from '../restore/sources.ts';
@@ -25,7 +26,7 @@ interface ClusterDirectory {
 
 /** Exports the bundle of a cluster directory, with its retired keys, its encryption patch and its list of backups. */
 export async function backUpDirectory(store: EmbeddedStore, options: ExportOptions): Promise<StoreExport> {
-  const notes = await pendingNotes(store);
+  const notes = [...(await pendingNotes(store)), ...(await setAsideKeyNotes(store, 'export again'))];
   const document = await store.readBundle();
   const outdated = await whyOutdated(store);
   // Nothing is recorded for an outdated bundle, because no node has confirmed that its export has the current keys.

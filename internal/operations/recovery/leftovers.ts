@@ -1,6 +1,8 @@
+import { basename } from 'node:path';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepChanges } from '../../store/changes.ts';
 import { lossWithout } from '../../store/dispensable-documents.ts';
+import { originalName } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { addLeaks, leaksIn } from '../../store/leaked-secrets.ts';
@@ -25,8 +27,10 @@ export async function setAsideDamaged(store: ClusterStore): Promise<string[]> {
   const copies = (await store.setAsideDamaged?.()) ?? [];
   return [
     ...locked.map(lockedWarning),
-    ...copies.map(
-      (path) => `warning: moved a damaged or leftover file to ${path}. The status reports it until you delete it`,
+    ...copies.map((path) =>
+      locked.includes(originalName(basename(path)))
+        ? `warning: moved a file unchanged to ${path}. Keep it: with a key that opens it, ichor config apply takes it back`
+        : `warning: moved a damaged or leftover file to ${path}. The status reports it until you move it to your backups`,
     ),
   ];
 }

@@ -11,8 +11,6 @@ import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { blocksNothing, hasRefusedSource, isLeakResponse, isRefused } from '../../rotation/queue.ts';
 import { fix, runAbort } from '../../rotation/remedies/remedy.ts';
-import { lossWithout } from '../../store/dispensable-documents.ts';
-import { isDamagedCopy } from '../../store/documents.ts';
 import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
 import { factsOf } from '../admission/facts.ts';
 import { missingRecordRefusal } from '../admission/store.ts';
@@ -20,6 +18,7 @@ import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { isUnderWay, operationUnderWay } from '../operations.ts';
 import { operationStanding } from './progress.ts';
+import { readUnusedFiles } from './unused-files.ts';
 
 /** The findings and advice for operations that were refused at their start, or that no process is running. */
 export interface IdleOperations {
@@ -30,10 +29,6 @@ export interface IdleOperations {
   readonly isFirst?: boolean;
 }
 
-const UNLOCK: NextStep = fix(
-  'With both the earlier and the current key, ichor config apply encrypts each such file again. If the earlier key is gone, move the files out of the directory, and continue without what they hold.',
-);
-
 /** Reports the refused operations, and the operation in progress if no process is running it. */
 export async function readIdleOperations(
   cluster: ClusterContext,
@@ -41,36 +36,21 @@ export async function readIdleOperations(
   machines: readonly MachineObservation[],
 ): Promise<IdleOperations> {
   const refused = await readRefused(cluster.store);
-  const damaged =
-    cluster.store.directory === undefined ? [] : (await cluster.store.listDocuments()).filter(isDamagedCopy);
-  const locked = (await cluster.store.lockedDocuments?.()) ?? [];
-  const findings = [
-    ...refused.map(refusalFinding),
-    ...damaged.map(
-      (name): Finding => ({ kind: 'Unreadable', message: `documents/${name} is a damaged or leftover file` }),
-    ),
-    ...locked.map(
-      (name): Finding => ({
-        kind: 'Unreadable',
-        message: `none of your keys opens documents/${name}, which holds ${lossWithout(name)}`,
-      }),
-    ),
-  ];
+  const files = await readUnusedFiles(cluster.store);
+  const findings = [...refused.map(refusalFinding), ...files.findings];
   // An abort removes the records before the operation.
   const lost = underWay && !underWay.metadata.deletionTimestamp && (await missingRecordRefusal(factsOf(cluster)));
   if (lost && cluster.store.directory !== undefined) {
     const finding = { kind: 'Unfinished', message: lost.message, operation: underWay.metadata.name } as const;
     return { findings: [...findings, finding], step: lost.first[0].advice, isFirst: true };
   }
-  const salvage =
-    damaged.length > 0 ? fix('Copy what you still need from each such file, and then delete it.') : undefined;
   // Add a finding only if no process is running the operation. A blocked one already has a more detailed finding.
   if (
     !underWay ||
     operationStanding(underWay).state === 'Blocked' ||
     !(await isUnattended(cluster, underWay, machines))
   )
-    return { findings, step: refused[0] ? refusalStep(refused[0]) : locked.length > 0 ? UNLOCK : salvage };
+    return { findings, step: refused[0] ? refusalStep(refused[0]) : files.step };
   const { name } = underWay.metadata;
   const message = `operation ${name} is unfinished in ${underWay.status.stage}, and no process is running it`;
   return {

@@ -4,24 +4,16 @@ import { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { BundleError, secretFingerprints } from '../../../pkg/bundle/index.ts';
 import { changesIn, type History, mergeChanges } from '../../rotation/history/changes.ts';
 import { isUnderWay } from '../../rotation/queue.ts';
-import { readBackups } from '../backup-catalog.ts';
-import { readBackupKeys } from '../backup-keys.ts';
 import { readHistory } from '../cluster-history.ts';
-import { readConfirmedNodes } from '../confirmed-nodes.ts';
 import { type DocumentStore, isDocumentName } from '../documents.ts';
-import { StoreError } from '../error.ts';
-import { readEvidence } from '../evidence.ts';
 import { createFile, ensureDirectory, removeFile } from '../files/atomic-file.ts';
 import { type BundleFiles, openBeside, readBundleFile } from '../files/bundle-files.ts';
 import { documentPath, lockedDocuments } from '../files/document-files.ts';
 import { isRecordFile, isRotationFile } from '../key-files.ts';
 import { ownerIn } from '../key-record.ts';
 import { hasMovedOn } from '../knowledge.ts';
-import { readLeaks } from '../leaked-secrets.ts';
 import { unsavedSecretsIn } from '../read-export.ts';
-import { readRepairRecord } from '../repair-record.ts';
-import { readRetiredKeys } from '../retired-keys.ts';
-import { readKeptOptions } from '../source-bundle.ts';
+import { damagedDocuments, isDamage } from '../set-aside.ts';
 
 /** See `ClusterStore.setAsideDamaged`. The encryption patch stays, because nodes use its keys. */
 export async function setAsideDamaged(
@@ -43,28 +35,10 @@ export async function setAsideDamaged(
     }
   }
   await move((await lockedDocuments(at)).map((name) => documentPath(at.directory, name)));
-  await move([...(await damagedDocuments(at, documents)), ...(await damagedOperations(at))]);
+  const damaged = await damagedDocuments(documents, (await readBundleFile(at)).bundle);
+  await move([...damaged.map((name) => documentPath(at.directory, name)), ...(await damagedOperations(at))]);
   await move(await uselessRotationFiles(at, documents, await listOperations()));
   return copies;
-}
-
-/** Whether an error is about the content of a file, and not about the key that opens it. */
-function isDamage(error: unknown): error is StoreError | BundleError {
-  if (error instanceof StoreError) return error.kind === 'malformed';
-  return error instanceof BundleError && (error.kind === 'malformed' || error.kind === 'missing');
-}
-
-async function damagedDocuments(at: BundleFiles, store: DocumentStore): Promise<string[]> {
-  const [{ bundle }, names] = [await readBundleFile(at), await store.listDocuments()];
-  const results = await Promise.allSettled([
-    ...[readLeaks, readBackups, readRetiredKeys, readConfirmedNodes, readRepairRecord].map((read) => read(store)),
-    ...[readBackupKeys, readKeptOptions].map((read) => read(store, bundle)),
-    ...names.flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []).map((name) => readEvidence(store, name)),
-  ]);
-  const errors = results.map((result): unknown => result.status === 'rejected' && result.reason).filter(isDamage);
-  return names
-    .filter((name) => errors.some(({ path }) => basename(path) === name))
-    .map((name) => documentPath(at.directory, name));
 }
 
 /**

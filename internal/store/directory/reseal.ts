@@ -7,12 +7,14 @@ import { whyOutdated } from '../outdated-bundle.ts';
 import type { ClusterStore, KeptKeys } from '../store.ts';
 import { isUnknownBundle } from './kept-keys.ts';
 import { resealReplacedBundles } from './reseal-bundles.ts';
+import { takeBack } from './take-back.ts';
 
 const NOT_FOLLOWED = "the bundle lacks the keys of a rotation, so Ichor's files keep their own encryption";
 
 /**
- * Encrypts the files beside the bundle in the same way as the bundle. If the user cannot do that for one file, the
- * others stay usable. An outdated bundle may name a recipient who was removed since, so nothing follows it.
+ * Encrypts the files beside the bundle in the same way as the bundle, including those that were set aside for lack of a
+ * key. If the user cannot do that for one file, the others stay usable. An outdated bundle may name a recipient who was
+ * removed since, so nothing follows it.
  */
 export async function reseal(
   store: ClusterStore & { readonly kept: KeptKeys },
@@ -29,6 +31,7 @@ export async function reseal(
   const changed = (): void => {
     hasChanged = true;
   };
+  const untaken = (await ifPossible(takeBack(at, documents, write, changed))) ?? [];
   if ((await ifPossible(store.kept.follow())) && (await store.readBundle()).encrypted) changed();
   for (const name of await differing()) {
     const text = await ifPossible(documents.readDocument(name));
@@ -36,7 +39,7 @@ export async function reseal(
   }
   if (await ifPossible(write(() => resealRecordFile(at)))) changed();
   const warnings = (await ifPossible(write(() => resealReplacedBundles(at, changed)))) ?? [];
-  return { isOutdated, hasChanged, warnings };
+  return { isOutdated, hasChanged, warnings: [...untaken, ...warnings] };
 }
 
 /** The result of `work`, or `undefined` if a file cannot be read, decrypted or written. */

@@ -112,6 +112,7 @@ describeReal("Ichor's documents for an age key that was destroyed", { programs: 
     await cluster.sh(`sops updatekeys --yes ${BUNDLE}`);
     return cluster;
   }
+  const ROTATE = 'cluster rotate --dir talos --only etcd-encryption,cluster-identity --yes --follow';
   const LOSS = 'the earlier encryption keys, which open the Secrets in older etcd backups';
 
   it.each([`${RESPOND} talos`, 'etcd backup now --dir talos'])('stop neither the status nor %s', async (line) => {
@@ -130,6 +131,28 @@ describeReal("Ichor's documents for an age key that was destroyed", { programs: 
     expect(await sh('cat talos/documents/damaged-*-retired-keys.yaml')).toBe(retired);
     await sh('rm talos/documents/damaged-*');
     exited(await run('cluster status --dir talos --check'));
+  });
+
+  it('come back once the key is found, so that every backup opens after another rotation', async () => {
+    const { run, env, sh, setRule } = await aSopsCluster({ age: leaked });
+    exited(await run('etcd backup now --dir talos'));
+    exited(await run(ROTATE));
+    setRule({ age: fresh });
+    await sh(`sops updatekeys --yes ${BUNDLE}`);
+    env.SOPS_AGE_KEY = keysOf(users[1]);
+    exited(await run('etcd backup now --dir talos'));
+    exited(await run(ROTATE));
+    expect(exited(await run('cluster bundle-export --dir talos --to saved.yaml'))).toContain('export again');
+
+    env.SOPS_AGE_KEY = keysOf(...users);
+    exited(await run('config apply --dir talos --yes'));
+
+    env.SOPS_AGE_KEY = keysOf(users[1]);
+    const backups = (await sh('ls talos/backups/*.db.age')).trim().split('\n');
+    expect(backups).toHaveLength(2);
+    for (const [index, path] of backups.entries())
+      exited(await run(`etcd backup decrypt ${path} --dir talos --to ${index}.db`));
+    expect(exited(await run('cluster status --dir talos --check'))).toContain('cluster bundle-export');
   });
 
   it('stop an export, whose error says how to go on and what is lost', async () => {
