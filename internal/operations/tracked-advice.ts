@@ -2,7 +2,7 @@ import type { BundleDocument } from '../../pkg/bundle/index.ts';
 import { mendGitAdvice, type TrackedFile, untrackAdvice, untrackCommand } from '../store/directory/tracked-text.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { encryptAgainCommand, encryptCommand } from './stale/sops-commands.ts';
-import { sopsRuleOf } from './stale/sops-rule.ts';
+import { ruleToAdd, sopsRuleOf } from './stale/sops-rule.ts';
 
 /** The ways to keep the keys of tracked files out of git, best first. Each is enough for all the files. */
 export async function waysOutOfGit(
@@ -30,13 +30,13 @@ async function encryptAdvice(
   const rest = `${others.length > 0 ? ', untrack the other files' : ''}, commit and push, and then ${then}.`;
   // Git's index may still have the plain bundle.
   if (document.encrypted && gaps === undefined) return [`Add the encrypted bundle${rest}`, ...untrack].join(' Run: ');
-  const rule = await sopsRuleOf(document);
-  const [advice, command] =
-    gaps === undefined
-      ? [`Encrypt the bundle${rest}`, encryptCommand(path, rule?.groups.flat().length ? rule.config : undefined)]
-      : [
-          `First give the bundle a rule in ${rule?.config ?? '.sops.yaml'} that covers those fields, or that has no ${gaps.rule.split(':')[0]}. Encrypt the bundle again${rest}`,
-          encryptAgainCommand(path, rule),
-        ];
-  return `${advice} Run: ${[command, ...untrack].join(' && ')}`;
+  const found = await sopsRuleOf(document);
+  const rule = found?.groups.flat().length ? found : undefined;
+  const lacking = rule && ruleToAdd(rule, document);
+  if (lacking !== undefined) return `Encrypt the bundle. ${lacking}`;
+  if (gaps === undefined)
+    return `Encrypt the bundle${rest} Run: ${[encryptCommand(path, rule?.config), ...untrack].join(' && ')}`;
+  if (rule !== undefined)
+    return `Encrypt the bundle again${rest} Run: ${[encryptAgainCommand(path, rule), ...untrack].join(' && ')}`;
+  return `First give the bundle a rule in ${found?.config ?? '.sops.yaml'} that lists its recipients and has no ${gaps.rule.split(':')[0]}. Then repeat this command, which says how to encrypt the bundle again.`;
 }

@@ -1,3 +1,4 @@
+import { gapsAmong } from '../../../pkg/bundle/sops/coverage.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import type { ExportedBundle } from '../../operations/export/export-bundle.ts';
 import {
@@ -49,7 +50,7 @@ export async function refuseOverwrite(
   const ways = `${takesRecipients ? 'Name all its recipients with --recipient, or choose' : 'Choose'} another file.`;
   // A pipe of any other format would lose the retired keys.
   const pipe = ['terraform-json', 'changed-fields'].includes(format)
-    ? await pipeAdvice(earlier, format, pipedExport(invocation, cluster, format))
+    ? await pipeAdvice(earlier, exported, format, pipedExport(invocation, cluster, format))
     : [];
   throw new CliError(
     'refused',
@@ -79,15 +80,30 @@ function pipedExport(invocation: Invocation, cluster: OpenedTarget | DeletedClus
 }
 
 /** The pipe that updates the file in place. Each leaves the file as it is if the export fails. */
-async function pipeAdvice({ path, contents }: EarlierExport, format: string, piped: string): Promise<string[]> {
+async function pipeAdvice(
+  earlier: EarlierExport,
+  { bytes }: ExportedBundle,
+  format: string,
+  piped: string,
+): Promise<string[]> {
+  const { path, contents } = earlier;
   const { encryption, isJson, fields } = contents;
   const place = format === 'terraform-json' ? placeOfMachineSecrets(contents) : [];
   const naming = place === undefined ? ', with the name of its variable for NAME' : '';
   // A bundle nests the fields that `changed-fields` names with dots.
   const isNested = format === 'changed-fields' && fields.some(([name, inner]) => name === 'certs' && inner);
   const target = { file: shellQuote(path), place: place ?? ['NAME'], key: isNested ? '(.key | split("."))' : '[.key]' };
-  if (typeof encryption === 'object' && encryption.tool === 'SOPS' && encryption.format !== 'binary')
-    return [`To update this file, run this with sops 3.11 or later${naming}:`, `  ${piped} | ${intoSops(target)}`];
+  if (typeof encryption === 'object' && encryption.tool === 'SOPS' && encryption.format !== 'binary') {
+    const keys = contentsOf(bytes)
+      .fields.filter((field) => /(key|secret|token)$/i.test(field.join('.')))
+      .map((field) => [...target.place, ...(isNested ? field.join('.').split('.') : field)]);
+    const gaps = gapsAmong(earlier.sopsRules(), keys);
+    if (gaps === undefined)
+      return [`To update this file, run this with sops 3.11 or later${naming}:`, `  ${piped} | ${intoSops(target)}`];
+    return [
+      `The file's SOPS rule (${gaps.rule}) would leave ${someNames(gaps.fields)} unencrypted. To update it, first encrypt it again by a rule without that setting, and then repeat this command.`,
+    ];
+  }
   if (!isJson) return ['To update this file, pipe the export to the tool that edits it:', `  ${piped} | TOOL`];
   const exposure = (await exposuresOf([path])).get(path);
   const draft = shellQuote(`${path}.new`);

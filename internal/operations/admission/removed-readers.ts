@@ -3,7 +3,7 @@ import { requireSopsFile } from '../../../pkg/bundle/sops/protection.ts';
 import { groupsOfRule, namesIn } from '../../../pkg/bundle/sops/readers.ts';
 import { printable } from '../../rotation/clients/printable.ts';
 import { removalOf } from '../stale/sops-commands.ts';
-import { sopsRuleOf } from '../stale/sops-rule.ts';
+import { ruleToAdd, sopsRuleOf } from '../stale/sops-rule.ts';
 import type { Facts } from './facts.ts';
 import type { Refusal } from './move.ts';
 import { byHand } from './steps.ts';
@@ -29,7 +29,7 @@ export async function removedReaderRefusal({ store }: Pick<Facts, 'store'>): Pro
   const besides = extra.length > 0 ? `. The rule lists ${inFull(extra)}, which the bundle lacks` : '';
   const removal = removalOf(path, groups, rule);
   const cure = removal
-    ? `${removalText(removal.added, extra)} Run: ${removal.command}`
+    ? (removal.isByRule && ruleToAdd(rule, document)) || `${removalText(removal.added, extra)} Run: ${removal.command}`
     : `List a safe recipient in the rule in ${config}, in each of its key groups if it has any, and then start again.`;
   return {
     reason: 'BundleUnavailable',

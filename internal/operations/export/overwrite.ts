@@ -9,8 +9,9 @@ import {
   readersOf,
   type SecretsBundle,
 } from '../../../pkg/bundle/index.ts';
+import { readSopsFile, rulesOf } from '../../../pkg/bundle/sops/metadata.ts';
 import { readLimited, readProblem } from '../../../pkg/files/index.ts';
-import { decodeText, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { decodeLossy, decodeText, type Mapping, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { type Inventory, lossOf } from '../../rotation/history/custody.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { historyForExport } from '../../store/outdated-bundle.ts';
@@ -26,6 +27,8 @@ export interface EarlierExport {
   /** Its content, if it can be opened. */
   readonly document: BundleDocument | undefined;
   readonly contents: FileContents;
+  /** The settings that select which of its values SOPS encrypts. */
+  sopsRules(): Mapping;
   /** Whether it is known to hold no more than the format `changed-fields` does. */
   readonly isPartial: boolean;
   /** Whether both files are plain, or are encrypted with one tool, and nothing shows that their recipients differ. */
@@ -63,6 +66,10 @@ export async function checkOverwrite(
     path,
     document,
     contents,
+    sopsRules() {
+      const sops = readSopsFile(decodeLossy(bytes), path);
+      return sops ? rulesOf(sops) : {};
+    },
     isPartial: isHidden ? labelledForm(bytes).isPartial === true : contents.fields.every(({ length }) => length === 1),
     async isEncryptedLike(exported) {
       const tool = toolOf(contents);

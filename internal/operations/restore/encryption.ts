@@ -1,3 +1,4 @@
+import { devNull } from 'node:os';
 import { basename } from 'node:path';
 import { type BundleDocument, openBundle } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
@@ -5,6 +6,7 @@ import { decodeLossy, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { IDENTITY_FILE } from '../../store/command-line.ts';
 import { type EncryptionKind, encryptionKind, protectionOf } from '../../store/directory/last-export.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { ruleToAdd, sopsRuleOf } from '../stale/sops-rule.ts';
 import { presentBytes } from './present.ts';
 import type { Source } from './sources.ts';
 
@@ -42,7 +44,11 @@ export async function modelFor(store: ClusterStore, { document, isExport }: Sour
   const wanted = found === 'plain' ? before : found;
   if (wanted === offered) return { document };
   if (wanted === 'plain') return { document: await openBundle(document.expose(), { path }) };
-  const steps = conversion({ from: document.path, offered }, { to: path, wanted });
+  const sopsConfig = present?.sopsConfig ?? document.sopsConfig;
+  const rule = wanted === 'sops' ? await sopsRuleOf({ path, ...(sopsConfig && { sopsConfig }) }) : undefined;
+  const steps =
+    (rule && ruleToAdd(rule, document)) ??
+    conversion({ from: document.path, offered }, { to: path, wanted, config: rule?.config });
   return {
     obstacle: `The current keys in ${document.path} are ${NAMES[offered]}, but the bundle must stay ${NAMES[wanted]}. ${steps}`,
   };
@@ -60,13 +66,17 @@ function kindOf(bytes: Uint8Array, path: string): Kind {
 /** The command writes no plain file, and replaces the bundle only if the encryption succeeds. */
 function conversion(
   { from, offered }: { readonly from: string; readonly offered: EncryptionKind },
-  { to, wanted }: { readonly to: string; readonly wanted: Exclude<Kind, 'plain'> },
+  {
+    to,
+    wanted,
+    config,
+  }: { readonly to: string; readonly wanted: Exclude<Kind, 'plain'>; readonly config: string | undefined },
 ): string {
   const then = 'and run ichor cluster credentials afterwards';
   if (wanted === 'other') return `Encrypt that file in the same way, save it as the bundle, ${then}.`;
   const [source, bundle, draft] = [from, to, `${to}.new`].map(shellQuote);
   const encrypt = {
-    sops: `sops encrypt --filename-override ${bundle}`,
+    sops: `sops --config ${shellQuote(config ?? devNull)} encrypt${config ? '' : ' --age AGE_PUBLIC_KEY'} --filename-override ${bundle}`,
     age: 'age --armor --recipients-file RECIPIENTS_FILE',
     passphrase: 'age --armor --passphrase',
   }[wanted];
@@ -76,6 +86,6 @@ function conversion(
     age: `age --decrypt --identity ${IDENTITY_FILE} ${source} | ${encrypt}`,
     passphrase: `age --decrypt ${source} | ${encrypt}`,
   }[offered];
-  const check = wanted === 'sops' ? 'Check the recipients in .sops.yaml, which may have gone back too. ' : '';
+  const check = config ? `Check the recipients in ${config}, which may have gone back too. ` : '';
   return `${check}Encrypt that file as the bundle, ${then}:\n  ${pipeline} > ${draft} && mv ${draft} ${bundle}`;
 }

@@ -21,9 +21,9 @@ export function encryptCommand(path: string, config: string | undefined): string
 }
 
 /** Encrypts a SOPS file again, as its rule says now. No plain text reaches the disk, and a failure changes nothing. */
-export function encryptAgainCommand(path: string, rule: Partial<CreationRule> = {}): string {
-  const [file, matched] = [shellQuote(resolve(path)), shellQuote(resolve(rule.matched ?? path))];
-  const sops = rule.config === undefined ? 'sops' : `sops --config ${shellQuote(rule.config)}`;
+export function encryptAgainCommand(path: string, rule: CreationRule): string {
+  const [file, matched] = [shellQuote(resolve(path)), shellQuote(resolve(rule.matched))];
+  const sops = `sops --config ${shellQuote(rule.config)}`;
   const types = path.endsWith('.json') ? '--input-type json --output-type json' : YAML;
   return `sops decrypt ${fileArguments(path)} | ${sops} encrypt ${types} --filename-override ${matched} --output ${file}`;
 }
@@ -33,6 +33,8 @@ export interface Removal {
   readonly command: string;
   /** The names of the rule's keys that the command adds. */
   readonly added: readonly string[];
+  /** Set if the rule, and not the file, decides which values the command encrypts. */
+  readonly isByRule?: true;
 }
 
 /**
@@ -50,7 +52,7 @@ export function removalOf(path: string, groups: Groups, rule: CreationRule): Rem
   const isRegrouped = emptied.includes(true, 1) || (emptied[0] && groups.length !== rule.groups.length);
   const isNew = (name: string): boolean => !held.includes(name);
   if (isRegrouped || [...added, ...removed].some(({ flag }) => flag === undefined))
-    return { command: encryptAgainCommand(path, rule), added: listed.filter(isNew) };
+    return { command: encryptAgainCommand(path, rule), added: listed.filter(isNew), isByRule: true };
   const flags = [...flagsFor('add', added), ...flagsFor('rm', removed)];
   return { command: `sops rotate -i ${flags.join(' ')} ${fileArguments(path)}`, added: namesIn([added]).filter(isNew) };
 }

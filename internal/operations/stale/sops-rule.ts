@@ -1,14 +1,18 @@
 import { resolve } from 'node:path';
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
-import { configuredGroups, nameForRules, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
+import { gapsUnder, withoutSelectors } from '../../../pkg/bundle/sops/coverage.ts';
+import { configuredRule, groupsOfRule, nameForRules, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
 import { readLimited, readProblem } from '../../../pkg/files/index.ts';
-import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { decodeLossy, type Mapping, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
+import { keysIn } from '../../store/directory/tracked-keys.ts';
 import { readOrigin } from '../import/origin.ts';
 import type { CreationRule } from './sops-commands.ts';
 
 /** A rule of the owner's SOPS config. */
 export interface SopsRule extends CreationRule {
+  /** The rule as the config has it. */
+  readonly fields: Mapping;
   /** Why the config could not be read. The rule then has no keys. */
   readonly problem?: string;
 }
@@ -18,7 +22,7 @@ export interface SopsRule extends CreationRule {
  * into `directory`, the rule of its source applies.
  */
 export async function sopsRuleOf(
-  { path, sopsConfig }: BundleDocument,
+  { path, sopsConfig }: Pick<BundleDocument, 'path' | 'sopsConfig'>,
   directory?: string,
 ): Promise<SopsRule | undefined> {
   const own = await ruleFor(resolve(path), sopsConfig);
@@ -27,12 +31,27 @@ export async function sopsRuleOf(
   return source === undefined ? undefined : ruleFor(resolve(source), sopsConfig);
 }
 
+/**
+ * Says which rule to add first, if this one would leave a key of the bundle unencrypted. sops then succeeds all the same,
+ * so print no command that encrypts by that rule.
+ */
+export function ruleToAdd({ config, matched, fields }: SopsRule, bundle: BundleDocument): string | undefined {
+  const gaps = gapsUnder(fields, decodeLossy(bundle.expose()), keysIn(bundle.expose()));
+  if (gaps === undefined) return undefined;
+  const pattern = `^${nameForRules(config, matched).replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')}$`;
+  const rule = JSON.stringify({ ...withoutSelectors(fields), path_regex: pattern });
+  return printable(
+    `The bundle's rule in ${config} (${gaps.rule}) would leave keys unencrypted. Repeat this command once you have put this rule first in creation_rules: ${rule}`,
+    Number.POSITIVE_INFINITY,
+  );
+}
+
 async function ruleFor(matched: string, config = sopsConfigFor(matched)): Promise<SopsRule | undefined> {
   if (config === undefined) return undefined;
   try {
-    const groups = configuredGroups(await readLimited(config, YAML_LIMITS.bytes), nameForRules(config, matched));
-    return groups && { config, matched, groups };
+    const fields = configuredRule(await readLimited(config, YAML_LIMITS.bytes), nameForRules(config, matched));
+    return fields && { config, matched, fields, groups: groupsOfRule(fields) };
   } catch (error) {
-    return { config, matched, groups: [], problem: printable(readProblem(error)) };
+    return { config, matched, fields: {}, groups: [], problem: printable(readProblem(error)) };
   }
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { sopsGaps } from '../../../pkg/bundle/sops/metadata.ts';
+import { sopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
 import { readLimited, storedByGit, trackingOf } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { StoreError } from '../error.ts';

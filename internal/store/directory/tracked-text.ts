@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { SopsGaps } from '../../../pkg/bundle/sops/metadata.ts';
+import type { SopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 
 /** A file whose keys a commit would store unencrypted. */

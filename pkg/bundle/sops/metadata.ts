@@ -70,27 +70,6 @@ export function rulesOf({ metadata }: SopsFile): Mapping {
   return Object.fromEntries(Object.entries(metadata).filter(([name]) => RULE.test(name)));
 }
 
-/** The secrets that a SOPS file does not encrypt. */
-export interface SopsGaps {
-  /** Their paths, such as `secrets.bootstraptoken`. */
-  readonly fields: readonly string[];
-  /** The setting that selects the encrypted values, as in a creation rule. */
-  readonly rule: string;
-}
-
-/** Finds the fields of a SOPS file that have one of these plain values; `undefined` for any other file. */
-export function sopsGaps(text: string, values: readonly string[], path: string): SopsGaps | undefined {
-  const file = readSopsFile(text, path);
-  if (file === undefined) return undefined;
-  const fieldsIn = (node: unknown, at: readonly string[]): string[] => {
-    if (typeof node === 'string') return values.includes(node.trim()) ? [at.join('.')] : [];
-    return Object.entries(node ?? {}).flatMap(([name, inner]) => fieldsIn(inner, [...at, name]));
-  };
-  const fields = parseDocuments(text).flatMap((document) => fieldsIn(plainValue(document), []));
-  const settings = Object.entries(rulesOf(file)).filter(([name]) => name !== 'mac_only_encrypted');
-  return fields.length > 0 ? { fields, rule: settings.map((each) => each.join(': ')).join(', ') } : undefined;
-}
-
 function keyGroupOf(group: Mapping, path: string): Mapping {
   const converted: Record<string, unknown> = {};
   for (const type of Object.keys(group)) {

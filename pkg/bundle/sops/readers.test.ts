@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { configuredGroups, namesIn } from './readers.ts';
+import { configuredRule, groupsOfRule, namesIn } from './readers.ts';
 
-const keysIn = (text: string) => namesIn(configuredGroups(Buffer.from(text), 'talos/secrets.sops.yaml') ?? []);
+const keysIn = (text: string) => namesIn(groupsOfRule(configuredRule(Buffer.from(text), 'talos/secrets.sops.yaml')));
 
 it.each([
   ['- age: >-\n    age1a,\n    age1b', ['age1a', 'age1b']],

@@ -1,6 +1,15 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { decodeText, fieldAt, isMapping, listAt, parseDocuments, plainValue, stringAt } from '../../yaml/index.ts';
+import {
+  decodeText,
+  fieldAt,
+  isMapping,
+  listAt,
+  type Mapping,
+  parseDocuments,
+  plainValue,
+  stringAt,
+} from '../../yaml/index.ts';
 
 /** The fields of a creation rule or a key group that list keys, each with its type in the flags of `sops rotate`. */
 const KEY_FIELDS: Readonly<Record<string, string>> = {
@@ -78,16 +87,16 @@ export function nameForRules(config: string, path: string): string {
   return path.startsWith(folder) ? path.slice(folder.length) : path;
 }
 
-/** The keys of the first rule in a `.sops.yaml` that matches a name, if one does. Throws if the file is invalid. */
-export function configuredGroups(config: Uint8Array, name: string): SopsKey[][] | undefined {
+/** The first rule in a `.sops.yaml` that matches a name, if one does. Throws if the file is invalid. */
+export function configuredRule(config: Uint8Array, name: string): Mapping | undefined {
   const rules = listAt(plainValue(parseDocuments(decodeText(config))[0]), 'creation_rules');
   const rule = rules.find((each) => goRegExp(stringAt(each, 'path_regex') ?? '').test(name));
-  return rule === undefined ? undefined : groupsOfRule(rule);
+  return rule === undefined || isMapping(rule) ? rule : {};
 }
 
 /** Translates the parts of Go's syntax that paths use, and refuses those that JavaScript would misread. */
-function goRegExp(pattern: string): RegExp {
-  if (/\[:\^?\w+:\]|\\[pPQ]/.test(pattern)) throw new Error(`the path_regex ${pattern} is not supported`);
+export function goRegExp(pattern: string): RegExp {
+  if (/\[:\^?\w+:\]|\\[pPQ]/.test(pattern)) throw new Error(`the expression ${pattern} is not supported`);
   const source = pattern.replace('(?i)', '').replaceAll('(?P<', '(?<').replaceAll('\\A', '^').replaceAll('\\z', '$');
   return new RegExp(source, pattern.includes('(?i)') ? 'i' : '');
 }

@@ -62,6 +62,16 @@ describeReal('a leak response for a bundle with a key that its rule lacks', { pr
     expect(readersOf(BUNDLE)).toEqual(readers);
   });
 
+  it('prints no command that would encrypt the bundle again by a rule that covers no key', async () => {
+    const { run, setRule } = await aSopsCluster(groups([leaked], [colleague]));
+    setRule({ ...groups([colleague]), encrypted_regex: '^(data|stringData)$' });
+
+    const refused = await run(`${RESPOND} talos`);
+
+    expect(refused.stderr).toContain('put this rule first');
+    expect(refused.stderr).not.toContain('Run: sops');
+  });
+
   it.each([
     ['lists no key', 'creation_rules: [{path_regex: ^talos/, age: }]', 'List a safe recipient'],
     ['is not valid YAML', 'creation_rules: [', 'Correct that file'],

@@ -129,6 +129,20 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     expect(await sh('git add -A; git grep --cached -lE "key: LS0t" -- ":!next.yaml" || true')).toBe('');
   });
 
+  it('prints no sops command until the rule that it names replaces one that would encrypt no key', async () => {
+    const { run, sh, at, read } = await aRepository('secrets.yaml', rule(", encrypted_regex: '^(data|stringData)\\$'"));
+
+    const refused = await run(ROTATION);
+
+    expect(refused.stderr).not.toContain('Run: sops');
+    writeFileSync(
+      at('.sops.yaml'),
+      read('.sops.yaml').replace('[', () => `[${/creation_rules: (.*)/.exec(refused.stderr)[1]}, `),
+    );
+    await sh(sopsCureIn((await run(ROTATION)).stderr));
+    expect(read('secrets.yaml')).not.toMatch(/(key|secret|token): (?!ENC)/);
+  });
+
   it('names the fields that the SOPS rule leaves plain, and is refused only if it would fill one', async () => {
     const partly = `${rule(", encrypted_regex: '^(secret|token|key)\\$'")}; sops encrypt -i secrets.yaml`;
     const { run, ok, sh, read } = await aRepository('secrets.yaml', partly);
@@ -141,7 +155,9 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     exited(refused, 'refused');
     expect(refused.stderr).toMatch(gaps);
     expect(refused.stderr).not.toContain('plain text');
-    await sh(`${rule()}; ${sopsCureIn(refused.stderr)}`);
+    expect(refused.stderr).not.toContain('Run: sops');
+    await sh(rule());
+    await sh(sopsCureIn((await run(ROTATION)).stderr));
     exited(await run(ROTATION));
     expect(read('secrets.yaml')).toMatch(/bootstraptoken: ENC/);
   });

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { gapsUnder } from './coverage.ts';
+
+const TEXT = '# public\nsecrets: {token: one}\ncerts: {os: {crt: other, key: two}}\n';
+const BOTH = ['secrets.token', 'certs.os.key'];
+
+it.each([
+  [{}, undefined],
+  [{ encrypted_regex: '', mac_only_encrypted: true }, undefined],
+  [{ encrypted_regex: '^(data|stringData)$' }, BOTH],
+  [{ encrypted_regex: '(?i)^KEY$' }, ['secrets.token']],
+  [{ encrypted_regex: '^(secrets|certs)$' }, undefined],
+  [{ encrypted_regex: '[[:alpha:]]' }, BOTH],
+  [{ unencrypted_regex: '^crt$' }, undefined],
+  [{ unencrypted_regex: '^os$' }, ['certs.os.key']],
+  [{ encrypted_suffix: 'ken' }, ['certs.os.key']],
+  [{ unencrypted_suffix: 'ken' }, ['secrets.token']],
+  [{ encrypted_comment_regex: 'sops:enc' }, BOTH],
+  [{ unencrypted_comment_regex: 'sops:dec' }, undefined],
+  [{ unencrypted_comment_regex: 'public' }, BOTH],
+])('the rule %j leaves %j unencrypted', (rule, fields) => {
+  expect(gapsUnder(rule, TEXT, ['one', 'two'])?.fields).toEqual(fields);
+});
