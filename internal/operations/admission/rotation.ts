@@ -63,7 +63,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
       : observation.machines;
   const outdated = await storeNotCurrent(facts, machines, observation.operation);
   if (outdated !== undefined) return outdated;
-  const exposed = await repeatedLeak(facts, operation, ahead);
+  const exposed = await exposureRefusal(facts, operation, ahead);
   if (exposed !== undefined) return exposed;
 
   const found = startBlocker(observation, facts.settings);
@@ -96,10 +96,10 @@ async function blockerRefusal(blocker: Blocker, isOfStart: boolean, refused: Ref
 }
 
 /**
- * Refuses a new rotation whose secrets would reach whoever had the leaked ones. One that resumes a rotation record is
- * never refused, because the nodes may use its secrets.
+ * Refuses a new rotation whose secrets would reach git or, after a leak, a removed SOPS recipient. One that resumes a
+ * rotation record is never refused, because the nodes may use its secrets.
  */
-async function repeatedLeak(
+async function exposureRefusal(
   facts: Facts,
   operation: TalosOperation,
   ahead: TalosOperation | undefined,
