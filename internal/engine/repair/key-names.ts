@@ -76,7 +76,7 @@ function named(key: EncryptionKey, label: { readonly provider: string; readonly 
 }
 
 /** Whether the API server fails its `informer-sync` check, as it does from its start if it cannot decrypt a Secret. */
-function cannotListSecrets({ apiServer }: KnownMachine): boolean {
+export function cannotListSecrets({ apiServer }: KnownMachine): boolean {
   return apiServer?.known === true && apiServer.value.message.includes('informer-sync');
 }
 

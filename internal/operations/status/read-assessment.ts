@@ -33,6 +33,7 @@ import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
+import { withPreviousKeyAdvice } from './previous-key.ts';
 import { planesAmong } from './quorum.ts';
 import { unexportedKeyFindings } from './unexported-key.ts';
 import { assessWorkloads } from './workload-findings.ts';
@@ -138,7 +139,11 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
   const step = withExport(unexported, urgent, workloadStep);
   const next = step && {
     ...step,
-    description: withProxyAdvice(withEndpoints(step, store, compared), compared.incomplete),
+    description: withPreviousKeyAdvice(
+      withProxyAdvice(withEndpoints(step, store, compared), compared.incomplete),
+      // During an operation, each restart fails the same check for a moment.
+      running ? [] : answering,
+    ),
   };
   const assessment = { ...ofWorkloads, findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure, judged: judged.operations };
