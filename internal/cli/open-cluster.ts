@@ -7,11 +7,11 @@ import { defaultTalosconfigPath } from '../../pkg/talos/index.ts';
 import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
 import { isRegistered, registeredWarning } from '../operations/registration.ts';
-import { ALL_RECIPIENTS } from '../store/command-line.ts';
+import { ALL_RECIPIENTS, commandLine } from '../store/command-line.ts';
 import { dropSavedTalosconfigs } from '../store/directory/talosconfig-copies.ts';
-import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
+import { createProcesses, credentialPath, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
 import { accessOf, defaultKubeconfigsOf } from './access.ts';
-import { CliError } from './cli-error.ts';
+import { CliError, explainError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { MissingBundleError, withNearbyFolders } from './missing-bundle.ts';
@@ -154,9 +154,21 @@ async function usableBundle(
   const { sources, problems } = await readSources(store);
   // If the bundle itself lacks a key, so does its copy, and the bundle's own error says what to pass.
   const isDamaged = failure.path === store.kept.bundlePath && ['malformed', 'missing'].includes(failure.kind);
-  if (sources.length === 0 && !(isDamaged && problems.length > 0)) return store.readBundle();
+  if (sources.length === 0 && !(isDamaged && problems.length > 0))
+    return store.readBundle().catch((error: unknown) => Promise.reject(withLostKeyAdvice(error, store)));
   if (restores && sources.length > 0) return undefined;
   throw new CliError('directory', failure.message, await restoreAdvice(invocation, store), failure);
+}
+
+/** Adds the way out for an owner who has lost the key of the bundle. */
+function withLostKeyAdvice(error: unknown, { directory }: EmbeddedStore): unknown {
+  if (!(error instanceof BundleError) || !['wrong-key', 'identity', 'passphrase'].includes(error.kind)) return error;
+  const { exit, message, advice = [] } = explainError(error);
+  const talosconfig = credentialPath(directory, 'talosconfig');
+  const access = ['--talosconfig', existsSync(talosconfig) ? talosconfig : 'TALOSCONFIG'];
+  const step = commandLine(['cluster', 'import', '--dir', 'NEW_DIRECTORY', ...access]);
+  const lost = `If the key is lost, keep this directory, and read the secrets from a control plane into a new one: ${step}`;
+  return new CliError(exit, message, [advice, lost].flat().join('\n'), error);
 }
 
 async function recipientsFor(document: BundleDocument, { recipients }: BundleCredentials): Promise<string | undefined> {

@@ -1,7 +1,7 @@
 import { CliError } from '../cli-error.ts';
 import { flag, type OptionValues, text } from '../command.ts';
 
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 
 /** With `--check`, the time before which no certificate may expire. */
 export function expiryLimit(options: OptionValues, now: number): number | undefined {

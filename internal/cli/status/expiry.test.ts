@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { expiryLines } from './expiry.ts';
+import { expiryLines, laterRenewalLines } from './expiry.ts';
 
 it.each([
   [19, 80, ['A CA expires in 19 days. To replace it in time, run: ichor cluster rotate --only talos,etcd']],
@@ -13,4 +13,16 @@ it.each([
   ] as const;
 
   expect(expiryLines(certificates, (words) => `ichor ${words}`)).toEqual(expected);
+});
+
+it('names a step for whatever fails a check with a wider limit', () => {
+  const credentials = [
+    { file: 'talosconfig', standing: '', expires: '2027-03-31T12:00:00.000Z' },
+    { file: 'kubeconfig', standing: '', expires: '2028-01-01T00:00:00.000Z' },
+  ] as const;
+
+  expect(laterRenewalLines(credentials, Date.parse('2027-05-01'), String)).toEqual([
+    expect.stringMatching(/renews the talosconfig .* After 2027-03-01, run: cluster credentials$/),
+  ]);
+  expect(expiryLines([{ name: 'etcd', daysLeft: 200 }], String, 365).join()).toContain('rotate --only etcd');
 });

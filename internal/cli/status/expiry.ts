@@ -1,5 +1,6 @@
 import { basename, resolve } from 'node:path';
 import { adminExpiries } from '../../../api/v1alpha1/resources/admin-credentials.ts';
+import { RENEW_BEFORE_MS } from '../../operations/handoff/refresh.ts';
 import { credentialStanding, type FileStanding } from '../../operations/handoff/standing.ts';
 import type { CheckedStatus } from '../../operations/status/check.ts';
 import { WARNING_DAYS } from '../../operations/status/materials.ts';
@@ -10,6 +11,7 @@ import { type Invocation, text } from '../command.ts';
 import { commandFor, type OpenedTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { openMetricsFile } from '../progress/metrics-file.ts';
+import { DAY_MS } from './check.ts';
 
 /**
  * The state of the admin talosconfig and kubeconfig on this host. For a missing file, it shows the expiry that is
@@ -25,26 +27,44 @@ export async function adminCredentials(cluster: OpenedTarget, now: number): Prom
   });
 }
 
-/** The commands that renew what is due: the admin credentials, and the CAs that expire soon. */
+/** The commands that renew what is due, or expires before the limit of a check: the admin credentials and the CAs. */
 export async function renewalLines(
   invocation: Invocation,
   cluster: OpenedTarget,
   credentials: readonly FileStanding[],
+  expiresBefore: number = 0,
 ): Promise<string[]> {
   const { bundle } = await cluster.store.readState();
-  const certificates = certificateStatuses(bundle, invocation.environment.clock.now());
+  const now = invocation.environment.clock.now();
+  const command = (words: string): string => commandFor(invocation, cluster, words);
   return [
     ...(await credentialLines(invocation, cluster, credentials)),
-    ...expiryLines(certificates, (words) => commandFor(invocation, cluster, words)),
+    ...laterRenewalLines(credentials, expiresBefore, command),
+    ...expiryLines(certificateStatuses(bundle, now), command, Math.round((expiresBefore - now) / DAY_MS)),
   ];
+}
+
+/** Says when to renew each admin certificate that fails a check, although `ichor cluster credentials` still keeps it. */
+export function laterRenewalLines(
+  credentials: readonly FileStanding[],
+  expiresBefore: number,
+  command: (words: string) => string,
+): string[] {
+  const days = RENEW_BEFORE_MS / DAY_MS;
+  return credentials.flatMap(({ file, expires, due }) => {
+    if (due || expires === null || Date.parse(expires) >= expiresBefore) return [];
+    const last = new Date(Date.parse(expires) - RENEW_BEFORE_MS).toISOString().slice(0, 10);
+    return `Ichor renews the ${file} only in its last ${days} days, so until then the check passes with --expiry-days ${days}. After ${last}, run: ${command('cluster credentials')}`;
+  });
 }
 
 /** The advice for the CAs that expire soon. The status has its own next step once one has expired. */
 export function expiryLines(
   certificates: readonly Pick<CertificateStatus, 'name' | 'daysLeft'>[],
   command: (words: string) => string,
+  checkedDays: number = 0,
 ): string[] {
-  const due = certificates.filter(({ daysLeft }) => daysLeft < WARNING_DAYS);
+  const due = certificates.filter(({ daysLeft }) => daysLeft < Math.max(WARNING_DAYS, checkedDays));
   const days = Math.min(...due.map(({ daysLeft }) => daysLeft));
   if (due.length === 0 || days < 0) return [];
   const rotate = command(`cluster rotate --only ${due.map(({ name }) => name).join()}`);

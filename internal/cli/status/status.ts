@@ -74,7 +74,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const mayRenew = live.cluster !== null && status.operation === null && !isOutdated;
   const lines = [
     statusText(status, { location: locationOf(cluster), drift, verbose: output.verbose }),
-    ...(mayRenew ? await renewalLines(invocation, cluster, status.credentials) : []),
+    ...(mayRenew ? await renewalLines(invocation, cluster, status.credentials, expiresBefore) : []),
     ...custody.lines,
     ...warnings.map((line) => `Warning: ${line}`),
     ...[...checks, ...(failed ? tracked.failures : [])].map((line) => `Check failed: ${line}`),

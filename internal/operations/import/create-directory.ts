@@ -34,9 +34,9 @@ export function checkNoBundle(directory: string): void {
   const found = findBundle(directory);
   if (found === undefined) return;
   const advice = [
-    "If it is this cluster's, skip the import and keep using this directory, which has the keys of earlier etcd backups.",
+    "If it is this cluster's and you can open it, skip the import and keep using this directory, which has the keys of earlier etcd backups.",
     `To check it, run: ichor cluster status --dir ${shellQuote(directory)}`,
-    'For another cluster, or if the status says to import again, choose another --dir. Nothing was changed.',
+    'For another cluster, if its key is lost, or if the status says to import again, choose another --dir. Nothing was changed.',
   ];
   throw new OperationError('refused', `${found} already exists`, advice.join('\n'));
 }

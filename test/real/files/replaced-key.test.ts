@@ -165,6 +165,16 @@ describeReal("Ichor's documents for an age key that was destroyed", { programs: 
     expect(exited(await run('cluster status --dir talos --check'))).toContain('cluster bundle-export');
   });
 
+  it("leave an import that works, if the bundle's only key is lost too", async () => {
+    const { run, env } = await aSopsCluster({ age: leaked });
+    env.SOPS_AGE_KEY = keysOf(users[1]);
+
+    const { stderr } = await run('cluster status --dir talos');
+
+    exited(await run(/ichor (cluster import .*)/.exec(stderr)[1]));
+    exited(await run('cluster status --dir NEW_DIRECTORY'));
+  });
+
   it('stop an export, whose error says how to go on and what is lost', async () => {
     const { run, env } = await afterDestroying();
     env.SOPS_AGE_KEY = keysOf(users[1]);
