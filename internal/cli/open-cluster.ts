@@ -9,7 +9,14 @@ import { type CredentialFiles, credentialFiles } from '../operations/handoff/cre
 import { isRegistered, registeredWarning } from '../operations/registration.ts';
 import { ALL_RECIPIENTS, commandLine } from '../store/command-line.ts';
 import { dropSavedTalosconfigs } from '../store/directory/talosconfig-copies.ts';
-import { createProcesses, credentialPath, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
+import {
+  createProcesses,
+  credentialPath,
+  type EmbeddedStore,
+  findBundle,
+  type LockOwner,
+  StoreError,
+} from '../store/index.ts';
 import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError, explainError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';

@@ -3,7 +3,7 @@
 // hides something of the owner's, warn. Never weaken the protection instead.
 import { appendFile, lstat, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, matchesGlob } from 'node:path';
-import { gitPattern, isUntracked, trackedByGit, workTreeOf } from './git.ts';
+import { gitPattern, trackingOf, workTreeOf } from './git.ts';
 import { makeFolder } from './make-folder.ts';
 
 const HEADER = '# Added by Ichor: these files may hold private keys.';
@@ -42,7 +42,7 @@ export async function excludeFromGit(
   const files = await ruleFiles(directory);
   const { shared, local } = files;
   const rules = lacking(local, rulesFor('', patterns));
-  if (rules.length > 0 && (isMovable || local.state === 'ours') && (await isEditable(files)))
+  if (rules.length > 0 && (isMovable || local.state === 'ours') && (await isEditable(files, 'add')))
     await append(local, local.state === 'missing' ? [LOCAL_HEADER + SELF_RULE, HEADER, ...rules] : rules);
   if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, patterns)]);
 }
@@ -107,12 +107,9 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
       .filter((line) => !rulesFor(prefix, [pattern]).includes(line.trimEnd()))
       .join('\n');
   if (shared !== undefined) await rewrite(shared, without(shared, shared.prefix));
-  if (without(local, '') !== local.text && (await isEditable(files))) await rewrite(local, without(local, ''));
-  if (
-    local.state === 'theirs' &&
-    addedPatterns(local).includes(pattern) &&
-    (await isUntracked(directory, '.gitignore'))
-  )
+  if (without(local, '') !== local.text && (await isEditable(files, 'remove')))
+    await rewrite(local, without(local, ''));
+  if (local.state === 'theirs' && addedPatterns(local).includes(pattern) && (await trackingOf(local.path)) === false)
     await rewrite(
       local,
       local.text.replace(MARKED_RULE, (block, added) => (added === pattern ? '' : block)),
@@ -128,7 +125,7 @@ export async function settleOwnIgnoreFile(directory: string): Promise<void> {
   const { shared, local } = await ruleFiles(directory);
   if (local.state !== 'ours') return;
   const edit = async (next: string): Promise<void> => {
-    if (next !== local.text && (await isUntracked(directory, '.gitignore'))) await rewrite(local, next);
+    if (next !== local.text && (await trackingOf(local.path)) === false) await rewrite(local, next);
   };
   // In this order, the file stays hidden if `.git` is read-only.
   if (shared?.prefix !== '') await edit(local.text.replace(SHORT_HEADER, LOCAL_HEADER + SELF_RULE));
@@ -174,7 +171,7 @@ export async function hasOwnersIgnoreRules(directory: string): Promise<boolean> 
 export async function removeOwnIgnoreFile(directory: string): Promise<void> {
   if ((await readdir(directory)).join() !== '.gitignore') return;
   const files = await ruleFiles(directory);
-  if (await isEditable(files)) await rm(files.local.path, { force: true });
+  if (await isEditable(files, 'remove')) await rm(files.local.path, { force: true });
 }
 
 async function ruleFiles(directory: string): Promise<RuleFiles> {
@@ -194,10 +191,15 @@ async function ruleFiles(directory: string): Promise<RuleFiles> {
   return { shared, local: { path, text, state: text.includes(LOCAL_HEADER) ? 'ours' : 'theirs' } };
 }
 
-/** Whether the `.gitignore` is Ichor's to write. That at the top of a work tree is left for the owner to create. */
-async function isEditable({ shared, local }: RuleFiles): Promise<boolean> {
+/**
+ * Whether the `.gitignore` is Ichor's to write. That at the top of a work tree is left for the owner to create. If git
+ * cannot tell whether it tracks the file, the keys come first: a rule is added, and none is removed.
+ */
+async function isEditable({ shared, local }: RuleFiles, change: 'add' | 'remove'): Promise<boolean> {
   const isOurs = local.state === 'ours' || (local.state === 'missing' && shared?.prefix !== '');
-  return isOurs && (await trackedByGit(dirname(local.path), ['.gitignore'])).length === 0;
+  if (!isOurs) return false;
+  const tracking = await trackingOf(local.path);
+  return change === 'add' ? tracking !== true : tracking === false;
 }
 
 /** Ichor only appends, so whatever precedes its header is the owner's. */

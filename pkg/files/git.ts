@@ -42,27 +42,32 @@ export async function visibleToGit(directory: string, names: readonly string[]):
   });
 }
 
-/** The names in `directory` that are in git's index. Empty outside a work tree, and if git cannot run there. */
-export async function trackedByGit(directory: string, names: readonly string[]): Promise<string[]> {
-  if ((await workTreeOf(directory)) === undefined) return [];
-  return new Promise((done) => {
-    execFile(
-      'git',
-      ['--literal-pathspecs', 'ls-files', '-z', '--', ...names],
-      { cwd: directory, timeout: GIT_TIMEOUT_MS },
-      (_error, stdout) => done(names.filter((name) => stdout.split('\0').includes(name))),
-    );
-  });
+/** Git is missing or has failed inside a work tree, so it may track any file there. */
+export interface GitFailure {
+  readonly gitError: string;
 }
 
-/** Whether a file is in git's index. If git is missing or fails inside a work tree, the answer is its error. */
-export async function trackingOf(path: string): Promise<boolean | { readonly gitError: string }> {
-  const cwd = await realpath(dirname(path)).catch(() => undefined);
-  if (cwd === undefined || !(await hasGitAbove(cwd))) return false;
+/** Whether a file is in git's index. Only `false` says that it is not. */
+export async function trackingOf(path: string): Promise<boolean | GitFailure> {
+  const names = await inIndex(dirname(path), [`:(literal)${basename(path)}`]);
+  return 'gitError' in names ? names : names.length > 0;
+}
+
+/** The files in git's index, at any depth below `directory`, whose names match one of these patterns. */
+export function trackedBelow(directory: string, patterns: readonly string[]): Promise<string[] | GitFailure> {
+  const pathspecs = patterns.map((pattern) => `:(glob)**/${pattern}`);
+  return inIndex(directory, pathspecs);
+}
+
+/** The only place that asks git what it tracks. */
+async function inIndex(directory: string, pathspecs: readonly string[]): Promise<string[] | GitFailure> {
+  const cwd = await realpath(directory).catch(() => undefined);
+  if (cwd === undefined || !(await hasGitAbove(cwd))) return [];
   return new Promise((done) => {
-    const args = ['--literal-pathspecs', 'ls-files', '--', basename(path)];
+    // The user's environment may have turned the syntax of these pathspecs off.
+    const args = ['--no-literal-pathspecs', 'ls-files', '-z', '--', ...pathspecs];
     execFile('git', args, { cwd, timeout: GIT_TIMEOUT_MS }, (error, stdout, stderr) => {
-      if (error === null) return done(stdout !== '');
+      if (error === null) return done(stdout.split('\0').filter((name) => name !== ''));
       const silent =
         error.code === 'ENOENT' ? 'git: command not found' : `git ended with ${error.signal ?? error.code}`;
       done({ gitError: stderr.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim() || silent });
@@ -78,13 +83,6 @@ async function hasGitAbove(folder: string): Promise<boolean> {
     ({ code }: NodeJS.ErrnoException) => code !== 'ENOENT',
   );
   return isHere || (folder !== dirname(folder) && hasGitAbove(dirname(folder)));
-}
-
-/** The files in git's index, at any depth below `directory`, whose names match one of these patterns. */
-export async function trackedBelow(directory: string, patterns: readonly string[]): Promise<string[]> {
-  if ((await workTreeOf(directory)) === undefined) return [];
-  const names = await ask(directory, 'ls-files', '-z', '--', ...patterns.map((pattern) => `:(glob)**/${pattern}`));
-  return names?.split('\0').filter((name) => name !== '') ?? [];
 }
 
 /**
@@ -103,10 +101,9 @@ export async function isIgnoredByGit(directory: string, name: string): Promise<b
   return (await ask(directory, 'check-ignore', '--quiet', '--', `./${name}`)) !== undefined;
 }
 
-/** Whether a file is outside any work tree, or git confirms that it does not track it. */
-export async function isUntracked(directory: string, name: string): Promise<boolean> {
-  if ((await workTreeOf(directory)) === undefined) return true;
-  return (await ask(directory, '--literal-pathspecs', 'ls-files', '--', name)) === '';
+/** Whether git confirms that a rule would ignore a file once it is untracked. */
+export async function hasIgnoreRule(path: string): Promise<boolean> {
+  return (await ask(dirname(path), 'check-ignore', '--quiet', '--no-index', '--', `./${basename(path)}`)) !== undefined;
 }
 
 /** The output of git, or `undefined` if it fails. */

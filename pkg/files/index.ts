@@ -3,9 +3,9 @@ export {
   gitCanReplace,
   gitPattern,
   gitTopOf,
+  hasIgnoreRule,
   isIgnoredByGit,
   trackedBelow,
-  trackedByGit,
   trackingOf,
   visibleToGit,
 } from './git.ts';

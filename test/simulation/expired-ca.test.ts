@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { beginReboot, createMint, WORLD_START } from '../../internal/simulator/index.ts';
+import { output } from '../support/run.ts';
 import { exited } from './sample/cli-cluster.ts';
 import { aTroubledCluster } from './sample/troubled-cluster.ts';
 
@@ -44,6 +45,15 @@ describe('an expired Kubernetes CA', () => {
 
     await cluster.expectRotated(cluster.world.machines().map(({ name }) => name));
     await cluster.ok('cluster status --check');
+  });
+
+  it('is replaced with a warning if git tracks the plain bundle', async () => {
+    const { ichor, path } = await anExpiredCluster(['kubernetes'], 1);
+    await output('sh', ['-ec', 'git init -q; git add -f secrets.yaml'], { cwd: path });
+
+    const dry = await ichor('cluster rotate --only kubernetes --dry-run');
+
+    expect(exited(dry)).toMatch(/warning: git tracks \S+secrets.yaml in plain text/);
   });
 
   it('is not replaced from an outdated bundle', async () => {

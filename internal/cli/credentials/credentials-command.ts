@@ -13,6 +13,7 @@ import { formerEndpoints } from '../../operations/restore/present.ts';
 import { restoreBundle } from '../../operations/restore/restore.ts';
 import { stillOutdated } from '../../operations/restore/still-outdated.ts';
 import { waitNotice } from '../../operations/wait-notice.ts';
+import { trackedWarnings } from '../../store/directory/tracked-keys.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
@@ -76,6 +77,12 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     await bringUpToDate(invocation, { cluster, view });
   }
   await report(invocation, { cluster, view }, acknowledging && next !== undefined, restoredFrom);
+  const written = [
+    restoredFrom && cluster.store.kept?.bundlePath,
+    cluster.files.path('talosconfig'),
+    cluster.files.path('kubeconfig'),
+  ];
+  for (const warning of await trackedWarnings(written)) output.say(warning);
   if (next !== undefined) output.say(next);
   return 'ok';
 }

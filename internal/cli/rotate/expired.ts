@@ -5,6 +5,7 @@ import type { ClusterView } from '../../operations/cluster-view.ts';
 import { planReplacement, replaceExpiredCas, replacementFor } from '../../operations/recovery/expired-cas.ts';
 import type { ApplyPlan } from '../../operations/recovery/plan-repair.ts';
 import type { RotationRequest } from '../../operations/request.ts';
+import { trackedWarnings } from '../../store/directory/tracked-keys.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { repairRun } from '../config/repair-run.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
@@ -55,7 +56,9 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);
   const heading = identity ? `Cluster ${identity.name} (${identity.endpoint})` : await clusterHeading(cluster);
-  output.say([heading, ...planLines(plan, targets, cause)].join('\n'));
+  const credentials = targets.includes('kubernetes') ? cluster.files.path('kubeconfig') : undefined;
+  const warnings = await trackedWarnings([store.kept?.bundlePath, credentials]);
+  output.say([heading, ...planLines(plan, targets, cause), ...warnings].join('\n'));
   if (dryRun) {
     await output.result({ expired: targets, blocked: null }, 'Nothing was changed.');
     return 'ok';
@@ -77,7 +80,7 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
         `Operation ${interrupts.metadata.name} is unfinished. To finish it and renew the kubeconfig, run: ${commandText(resumeArgs(interrupts.spec))}`,
       ]
     : [];
-  await output.result({ end: 'done', expired: targets }, [...summaryLines(targets), ...rest].join('\n'));
+  await output.result({ end: 'done', expired: targets }, [...summaryLines(targets), ...warnings, ...rest].join('\n'));
   return 'ok';
 }
 

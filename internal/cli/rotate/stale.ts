@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
+import { trackingOf, visibleToGit } from '../../../pkg/files/index.ts';
 import { recordsWarning } from '../../operations/stale/git-exposure.ts';
 import {
   COPIES_ELSEWHERE,
@@ -85,7 +85,7 @@ async function gitWarnings({ directory, store, files }: OpenCluster, part: Part)
     part === 'plan' ? [] : await trackedInPlain([path, files.path('talosconfig'), files.path('kubeconfig')]);
   const patch = relative(directory, documentPath(directory, ENCRYPTION_PATCH_DOCUMENT));
   const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
-  const needsPatch = isIgnored && (await trackedByGit(directory, [relative(directory, path)])).length > 0;
+  const needsPatch = isIgnored && (await trackingOf(path)) === true;
   return [
     ...tracked.flatMap(({ path: each, gitError, gaps }) => {
       if (gitError !== undefined) return [];

@@ -11,7 +11,7 @@ import { waysOutOfGit } from '../../operations/tracked-advice.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import { guardBackups } from '../../store/directory/git-backups.ts';
-import { trackedInPlain } from '../../store/directory/tracked-keys.ts';
+import { ifTracked, trackedInPlain } from '../../store/directory/tracked-keys.ts';
 import { trackedProblem } from '../../store/directory/tracked-text.ts';
 import { copyName } from '../../store/owner-steps.ts';
 import type { UnexportedCopy } from '../../store/store.ts';
@@ -53,7 +53,7 @@ export async function custodyOf(
   };
 }
 
-/** Says so if git tracks a current key in plain text. That fails the check only after a leak. */
+/** Says so if git tracks a current key in plain text, or cannot tell. Only the first fails the check, after a leak. */
 export async function trackedKeyLines(
   { environment: { homeDirectory, env, clock } }: Invocation,
   { store, files, directory }: OpenedTarget,
@@ -68,16 +68,22 @@ export async function trackedKeyLines(
   const paths = await trackedCurrentKeys(store, credentials, isOutdated);
   if (paths.length === 0) return { warnings: [], failures: [] };
   const nameOf = (path: string): string => (path.startsWith(directory + sep) ? relative(directory, path) : path);
-  const partly = (await trackedInPlain(paths)).filter(({ gaps }) => gaps !== undefined);
-  const plain = paths.filter((path) => !partly.some((each) => each.path === path));
+  const inPlain = await trackedInPlain(paths);
+  // Git's index may have a key that the file itself no longer has.
+  const tracked = await Promise.all(
+    paths.map(async (path) => inPlain.find((each) => each.path === path) ?? (await ifTracked(path)) ?? { path }),
+  );
+  const plain = tracked.filter(({ gaps, gitError }) => gaps === undefined && gitError === undefined);
+  const others = tracked.filter((file) => !plain.includes(file));
+  const names = plain.map(({ path }) => nameOf(path)).join(', ');
   const problem = [
-    ...(plain.length > 0 ? [`git tracks ${plain.map(nameOf).join(', ')} with current keys in plain text`] : []),
-    ...(partly.length > 0 ? [trackedProblem(partly, nameOf)] : []),
+    ...(plain.length > 0 ? [`git tracks ${names} with current keys in plain text`] : []),
+    ...(others.length > 0 ? [trackedProblem(others, nameOf)] : []),
   ].join(', and ');
-  const tracked = [...plain.map((path) => ({ path })), ...partly];
   const ways = await waysOutOfGit(store, tracked, 'check whether an earlier commit has these keys');
   const lines = [`${problem}. ${adviceText({ reason: 'BundleUnavailable', remedies: ways.map((way) => fix(way)) })}`];
-  return (await hasLeakOnRecord({ store, view, clock }))
+  const isCertain = tracked.some(({ gitError }) => gitError === undefined);
+  return isCertain && (await hasLeakOnRecord({ store, view, clock }))
     ? { warnings: [], failures: lines }
     : { warnings: lines, failures: [] };
 }

@@ -7,7 +7,7 @@ import {
   gitTopOf,
   isIgnoredByGit,
   shellQuote,
-  trackedByGit,
+  trackingOf,
 } from '../../../pkg/files/index.ts';
 import { EXPORT_PATTERN, revealTopIgnoreFile } from '../../store/directory/git-guard.ts';
 import { writeIgnored, writeKeyFile, writePrivateFile, writeSideFile } from '../handoff/private-file.ts';
@@ -59,7 +59,7 @@ export async function whyCopyStays(
 async function riskFromGit(path: string): Promise<string | undefined> {
   const [folder, name] = [dirname(path), basename(path)];
   if (await gitCanReplace(folder, name)) {
-    return (await trackedByGit(folder, [name])).length > 0
+    return (await trackingOf(path)) === true
       ? 'git tracks this file, so a checkout could undo the export'
       : 'git clean or a checkout could remove this file';
   }

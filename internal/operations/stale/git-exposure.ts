@@ -5,7 +5,7 @@ import {
   hasOwnersIgnoreRules,
   isIgnoredByGit,
   shellQuote,
-  trackedByGit,
+  trackingOf,
   visibleToGit,
 } from '../../../pkg/files/index.ts';
 
@@ -19,9 +19,9 @@ export async function exposuresOf(paths: readonly string[]): Promise<Map<string,
   for (const [top, files] of Map.groupBy(paths, (_, index) => tops[index])) {
     if (top === undefined) continue;
     const names = files.map((path) => relative(top, path));
-    const [tracked, visible] = await Promise.all([trackedByGit(top, names), visibleToGit(top, names)]);
+    const visible = await visibleToGit(top, names);
     for (const path of files.filter((each) => visible.includes(relative(top, each))))
-      exposures.set(path, tracked.includes(relative(top, path)) ? 'tracked' : 'not ignored');
+      exposures.set(path, (await trackingOf(path)) === false ? 'not ignored' : 'tracked');
   }
   return exposures;
 }

@@ -1,3 +1,4 @@
+import { existsSync, globSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { STATE_LIMITS, writeRotationRecord } from '../../../pkg/bundle/index.ts';
@@ -24,7 +25,8 @@ const OWN_NAMES: readonly string[] = [
 const GENERATIONS: readonly string[] = ['', '.new', '.old', `.backup-${ID_PATTERN}`];
 
 /**
- * The files that Ichor writes in which git has a current key unencrypted, or would have with the next commit.
+ * The files that Ichor writes in which git has a current key unencrypted, or would have with the next commit. If
+ * git fails, each of them that exists counts as tracked.
  *
  * @param credentials the talosconfigs and kubeconfigs that Ichor writes or merges into
  */
@@ -41,6 +43,7 @@ export async function trackedCurrentKeys(
       trackedAs(
         dirname(path),
         GENERATIONS.map((suffix) => gitPattern(basename(path)) + suffix),
+        basename(path),
       ),
     ),
   ]);
@@ -57,9 +60,15 @@ export async function trackedCurrentKeys(
   return exposing;
 }
 
-async function trackedAs(folder: string, patterns: readonly string[]): Promise<string[]> {
+async function trackedAs(folder: string, patterns: readonly string[], ...literal: string[]): Promise<string[]> {
   const real = await realpath(folder).catch(() => undefined);
-  return real === undefined ? [] : (await trackedBelow(real, patterns)).map((name) => join(real, name));
+  if (real === undefined) return [];
+  const tracked = await trackedBelow(real, patterns);
+  // Node's globs have no escapes, so they miss a name with a special character.
+  const names = Array.isArray(tracked)
+    ? tracked
+    : [...globSync([...patterns], { cwd: real }), ...literal.filter((name) => existsSync(join(real, name)))];
+  return names.map((name) => join(real, name));
 }
 
 /** What git has of a file, and what it would store next. */

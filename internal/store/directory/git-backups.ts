@@ -21,8 +21,10 @@ export async function guardBackups(
   const folders = new Set(paths.map((path) => dirname(path)));
   for (const folder of folders) await keepOutOfGit(folder, { named: BACKUP_PATTERNS, plain: [] });
   const tracked = new Set<string>();
-  for (const folder of new Set([directory, ...folders]))
-    for (const name of await trackedBelow(folder, BACKUP_PATTERNS).catch(() => [])) tracked.add(join(folder, name));
+  for (const folder of new Set([directory, ...folders])) {
+    const names = await trackedBelow(folder, BACKUP_PATTERNS);
+    if (Array.isArray(names)) for (const name of names) tracked.add(join(folder, name));
+  }
   const unignored = new Set<string>();
   const untracked = paths.filter((each) => !tracked.has(each));
   for (const [folder, files] of Map.groupBy(untracked, (path) => dirname(path))) {

@@ -18,7 +18,7 @@ import {
   ownIgnorePatterns,
   settleOwnIgnoreFile,
   stopExcludingFromGit,
-  trackedByGit,
+  trackingOf,
   visibleToGit,
 } from '../../../pkg/files/index.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
@@ -222,7 +222,7 @@ export async function reviewGitRules(directory: string, bundle: Bundle): Promise
 /** Git may have removed a `.gitignore` that it could see. A tracked bundle is left to the plan, as with git-crypt. */
 async function exposedBundleNotes(directory: string, { bundleName }: Bundle): Promise<string[]> {
   const visible = await visibleToGit(directory, [bundleName]);
-  if (visible.length === 0 || (await trackedByGit(directory, visible)).length > 0) return [];
+  if (visible.length === 0 || (await trackingOf(join(directory, bundleName))) === true) return [];
   return [
     `git does not ignore the private keys in ${join(directory, bundleName)}. Add it, your talosconfig and your kubeconfig to .git/info/exclude`,
   ];

@@ -4,7 +4,7 @@ import { realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { STATE_LIMITS } from '../../../pkg/bundle/index.ts';
 import { sopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
-import { readLimited, storedByGit, trackingOf } from '../../../pkg/files/index.ts';
+import { hasIgnoreRule, readLimited, storedByGit, trackingOf } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { StoreError } from '../error.ts';
 import type { KeyGuard } from '../files/atomic-file.ts';
@@ -31,6 +31,13 @@ export function showsKey(bytes: Uint8Array, keys: readonly string[]): boolean {
 /** Those of the files that exist, and that a commit would store unencrypted, or may if git cannot tell. */
 export async function trackedInPlain(paths: readonly string[]): Promise<TrackedFile[]> {
   return (await Promise.all(paths.map(ifTrackedInPlain))).flatMap((file) => file ?? []);
+}
+
+/** A warning for each of these files whose keys a commit would store unencrypted, for a write that is allowed anyway. */
+export async function trackedWarnings(paths: readonly (string | undefined)[]): Promise<string[]> {
+  return (await trackedInPlain(paths.flatMap((path) => path ?? []))).map(
+    (file) => `warning: ${trackedProblem([file])}, so a commit could leak its keys. Untrack or encrypt it first`,
+  );
 }
 
 async function ifTrackedInPlain(given: string): Promise<TrackedFile | undefined> {
@@ -85,14 +92,16 @@ export function isTrackedRefusal(error: unknown): error is StoreError {
 
 function refusal(files: readonly TrackedFile[]): StoreError {
   const advice = mendGitAdvice(files, 'try again') ?? untrackAdvice(files, 'try again');
-  const problem = `Ichor writes no key there, because ${trackedProblem(files, (path) => basename(path))}.\n${advice}`;
+  // Several files may have one name, as a talosconfig and a kubeconfig do in a home directory.
+  const nameOf = (path: string): string => (files.length > 1 ? path : basename(path));
+  const problem = `Ichor writes no key there, because ${trackedProblem(files, nameOf)}.\n${advice}`;
   return new StoreError('tracked', files.map(({ path }) => path).join(', '), problem);
 }
 
 /** While git cannot tell, a file that exists counts as tracked. */
-async function ifTracked(path: string): Promise<TrackedFile | undefined> {
+export async function ifTracked(path: string): Promise<TrackedFile | undefined> {
   const tracking = await trackingOf(path);
-  if (typeof tracking === 'boolean') return tracking ? { path } : undefined;
+  if (typeof tracking === 'boolean') return tracking ? { path, hasIgnoreRule: await hasIgnoreRule(path) } : undefined;
   return existsSync(path) ? { path, ...tracking } : undefined;
 }
 

@@ -1,12 +1,14 @@
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { SopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
-import { shellQuote } from '../../../pkg/files/index.ts';
+import { gitPattern, shellQuote } from '../../../pkg/files/index.ts';
 
 /** A file whose keys a commit would store unencrypted. */
 export interface TrackedFile {
   readonly path: string;
   /** Set if git could not say whether it tracks the file. */
   readonly gitError?: string;
+  /** Whether git would ignore the file once it is untracked. */
+  readonly hasIgnoreRule?: boolean;
   /** Set for a SOPS file. */
   readonly gaps?: SopsGaps | undefined;
 }
@@ -47,11 +49,17 @@ export function untrackAdvice(files: readonly TrackedFile[], then: string, bundl
   return `${advice} Run: ${untrackCommand(files)}`;
 }
 
+/** Without an ignore rule, `git add -A` would undo the removal. One in the file's own folder overrides every other. */
 export function untrackCommand(files: readonly TrackedFile[]): string {
   return [...Map.groupBy(files, ({ path }) => dirname(path))]
     .map(([folder, each]) => {
       const names = each.map(({ path }) => shellQuote(basename(path)));
-      return `git -C ${shellQuote(folder)} rm --cached -- ${names.join(' ')}`;
+      const removal = `git -C ${shellQuote(folder)} rm --cached -- ${names.join(' ')}`;
+      const rules = each.flatMap(({ path, hasIgnoreRule }) =>
+        hasIgnoreRule ? [] : shellQuote(`/${gitPattern(basename(path))}`),
+      );
+      if (rules.length === 0) return removal;
+      return `${removal} && printf '\\n%s\\n' ${rules.join(' ')} >> ${shellQuote(join(folder, '.gitignore'))}`;
     })
     .join(' && ');
 }

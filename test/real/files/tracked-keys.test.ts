@@ -177,6 +177,23 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     await ok('cluster status --check');
   });
 
+  it('is cured for good by the command that a dry run prints', async () => {
+    const { run, sh } = await aRepository('secrets.yaml talosconfig', "printf '!talosconfig' >.gitignore");
+
+    const { stdout } = await run('cluster rotate --only talos --dry-run');
+
+    await sh(cureIn(stdout));
+    expect(await sh('git add -A; git ls-files secrets.yaml talosconfig')).toBe('');
+  });
+
+  it('leaves a warning to a renewal, and to a check in which git fails', async () => {
+    const { ok, sh } = await aRepository('secrets.yaml talosconfig');
+    expect(await ok('cluster credentials')).toMatch(/warning: git tracks \S+talosconfig/);
+    await sh('echo damaged >.git/index');
+
+    expect(await ok('cluster status --check')).toMatch(/Warning: git may track .*secrets.yaml.*fatal: .*index/);
+  });
+
   it('is refused before the first step of a verification', async () => {
     const { run } = await aRepository('secrets.yaml');
 

@@ -26,6 +26,7 @@ describeReal('a merge into files that git tracks', { programs: ['git'] }, () => 
 
     const refusal = await sh(merge, 4);
 
+    expect(refusal).toMatch(/git tracks \S+\.talos\/config, \S+\.kube\/config/);
     await sh('git diff --exit-code --stat; test -e lab/talosconfig.new');
     await sh(`${/Run: (git .*)/.exec(refusal)?.[1]}; git commit -qm untrack; ${merge}`);
     expect(await sh('git add -A; git ls-files .kube/config .talos/config')).toBe('');
