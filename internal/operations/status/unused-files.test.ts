@@ -12,11 +12,11 @@ import {
   ProcessDied,
 } from '../../../test/builders/memory-files.ts';
 import { aSopsUser, type SopsUser } from '../../../test/support/sops.ts';
-import { readUnusedFiles } from '../../operations/status/unused-files.ts';
-import { ensureDirectory, replaceFile } from '../files/atomic-file.ts';
-import { readRetiredKeys } from '../retired-keys.ts';
-import { setAsideKeyNotes } from '../set-aside.ts';
-import { openEmbeddedStore } from './directory-store.ts';
+import { openEmbeddedStore } from '../../store/directory/directory-store.ts';
+import { ensureDirectory, replaceFile } from '../../store/files/atomic-file.ts';
+import { readRetiredKeys } from '../../store/retired-keys.ts';
+import { setAsideKeyNotes } from '../../store/set-aside.ts';
+import { readUnusedFiles } from './unused-files.ts';
 
 const [old, fresh] = [await aSopsUser(), await aSopsUser()];
 const aside = (name: string, id = 0) => `documents/damaged-0000000${id}-${name}`;
