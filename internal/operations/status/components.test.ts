@@ -56,7 +56,7 @@ describe('the findings about etcd and the API servers', () => {
 
     expect(judged(two)).toMatchObject({
       findings: [{ kind: 'NotReady', message: expect.stringContaining('lists 3 members') }],
-      advice: expect.stringContaining('talosctl etcd members'),
+      advice: expect.stringMatching(/talosctl -n \S+ etcd members/),
     });
     expect(judged(two, 'Nodes without an address: cp3').findings).toEqual([]);
   });
@@ -84,6 +84,12 @@ describe('the findings about etcd and the API servers', () => {
     ]);
     for (const machines of [[plane('cp1'), down('cp2', false), plane('cp3')], [down('cp1', false)], [off, off, off]])
       expect(messages(...machines)).not.toContain('etcd has lost quorum');
+  });
+
+  it('do not take a timeout of every call for a lost quorum', () => {
+    const slow = (name: string) => ({ ...plane(name, { etcdUnknown: 'timeout: EtcdStatus' }), apiServer: SILENT });
+
+    expect(judged(['cp1', 'cp2', 'cp3'].map(slow)).findings[0].message).toBe('etcd on cp1 does not report its status');
   });
 
   it('lead to a restore only if no API server is ready', () => {

@@ -1,4 +1,4 @@
-import { adviceFor, CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
@@ -8,6 +8,7 @@ import type { MachineObservation, Observation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
 import { mayAdviseReboot, rebootCostsQuorum, runsEtcd } from '../reboot/quorum.ts';
+import { hasLasted, hasTimedOut, isTimeout, timeoutText } from '../timeouts.ts';
 import {
   exclude,
   forReturned,
@@ -18,13 +19,13 @@ import {
   restore,
   withoutControlPlane,
 } from './members.ts';
-import { fix, runRepair } from './remedy.ts';
+import { fix, generalFix, runRepair } from './remedy.ts';
 import { forLostApiServer, rolledBackInVain } from './rollback.ts';
 import { forUnusableTalosCa, wouldLoseTalosApi } from './talos-api.ts';
 
 export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
 
-const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
+export const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
 
 /** Whether no node answers. The cause is then more likely on the way to the cluster than on every node. */
 export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boolean {
@@ -66,7 +67,7 @@ function downFirst(context: Context, remedies: readonly Remedy[]): Remedy[] {
 }
 
 function forCauses(context: Context, blocker: Blocker): Remedy[] {
-  if (context.observation.machines.length === 0) return [fix(REACH_CONTROL_PLANE), restore(context)];
+  if (context.observation.machines.length === 0) return forNoNode(context);
   const strays = forStrayNode(context);
   if (strays.length > 0) return strays;
   const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
@@ -79,12 +80,26 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
     ...forStrayMembers(context),
     ...forStaleKubelets(context, blocker),
     ...rolledBack.map((machine) => reboot(context, machine, `${machine.name} is rolled back, but has not recovered. `)),
-    fix(adviceFor(blocker.reason)),
+    generalFix(context, blamingEtcd(context, blocker)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context)
       .filter((machine) => !rolledBack.includes(machine))
       .map((machine) => reboot(context, machine)),
   ];
+}
+
+function forNoNode(context: Context): Remedy[] {
+  const { machinesIncomplete = '', operation, now } = context.observation;
+  if (!isTimeout(machinesIncomplete) || hasLasted(operation.status, now, true))
+    return [fix(REACH_CONTROL_PLANE), restore(context)];
+  return [fix(`${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`)];
+}
+
+/** No API server lists the Nodes while etcd is down on every control plane, so the advice is then about etcd. */
+function blamingEtcd(context: Context, blocker: Blocker): Blocker {
+  const planes = controlPlanes(context).filter(isKnown);
+  const isDown = blocker.reason === 'MachineListIncomplete' && planes.length > 0 && !planes.some(hasHealthyEtcd);
+  return isDown ? { ...blocker, reason: 'EtcdNotWhole' } : blocker;
 }
 
 /** A kubelet that renews its Lease but does not correct its Node has a stale view, as after a restore of etcd. */
@@ -115,7 +130,8 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
       ...without,
     ];
   }
-  const start = isOutOfReach(context.observation) ? `No node answers. ${CHECK_ROUTE} Then power on` : 'Power on';
+  const off = isOutOfReach(context.observation) ? `No node answers. ${CHECK_ROUTE} Then power on` : 'Power on';
+  const start = hasTimedOut(talos) ? `${timeoutText(node)} check the route, VPN or proxy. Then power on` : off;
   const description = `${start} ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, ${CLAUSES.newAddress.cli}.`;
   const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;
   return [
@@ -195,7 +211,7 @@ function forStrayMembers(context: Context): Remedy[] {
   if (readings.length < planes.length || context.observation.machinesIncomplete !== undefined) return [];
   return (readings[0]?.members ?? [])
     .filter(({ id }) => !readings.some(({ memberId }) => memberId === id))
-    .map(({ id, name }) => removeControlPlane(name || id, `If ${name || id} is not about to finish joining`));
+    .map(({ id, name }) => removeControlPlane(context, name || id, `If ${name || id} is not about to finish joining`));
 }
 
 /** The nodes that a reboot might fix, most likely first. */

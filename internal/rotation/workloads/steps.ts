@@ -35,6 +35,11 @@ const PROCEDURES = {
   // `dataStepOf` words these two. The second is for a pod that Ichor could not restart in place, but could replace.
   'in-place': {},
   'not-stopped': {},
+  'init-copy': {
+    advice: {
+      note: "only if it has lost the API, replace its pods, which may use an init container's old copy of the CA or token",
+    },
+  },
   budget: { advice: { note: 'add a replica, or restart it when its users can accept the interruption' } },
   'fix-first': { advice: { note: 'leave its pods running until you have fixed that, and then restart it' } },
 } as const satisfies Record<string, Partial<Product>>;
@@ -94,7 +99,7 @@ function dataStepOf(workload: Stepped): Step {
   const command = stopCommand(splitOwner(owner).namespace, dataPods) ?? null;
   const way = command
     ? 'this restarts only its containers'
-    : 'stop each of its containers by its ID, as talosctl containers -k lists it, with talosctl restart -k';
+    : 'stop each of its containers by its ID, as talosctl -n ADDRESS containers -k lists it, with talosctl restart -k ID -n ADDRESS';
   const cure = dataPods.some(({ containers }) => containers === undefined)
     ? 'save it before you replace the pod'
     : `${way}; do that at least four minutes after the CA or key has changed`;

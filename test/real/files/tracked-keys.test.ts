@@ -129,6 +129,20 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     expect(await sh('git add -A; git grep --cached -lE "key: LS0t" -- ":!next.yaml" || true')).toBe('');
   });
 
+  it('prints no sops command until the rule that it names replaces one that would encrypt no key', async () => {
+    const { run, sh, at, read } = await aRepository('secrets.yaml', rule(", encrypted_regex: '^(data|stringData)\\$'"));
+
+    const refused = await run(ROTATION);
+
+    expect(refused.stderr).not.toContain('Run: sops');
+    writeFileSync(
+      at('.sops.yaml'),
+      read('.sops.yaml').replace('[', () => `[${/creation_rules: (.*)/.exec(refused.stderr)[1]}, `),
+    );
+    await sh(sopsCureIn((await run(ROTATION)).stderr));
+    expect(read('secrets.yaml')).not.toMatch(/(key|secret|token): (?!ENC)/);
+  });
+
   it('names the fields that the SOPS rule leaves plain, and is refused only if it would fill one', async () => {
     const partly = `${rule(", encrypted_regex: '^(secret|token|key)\\$'")}; sops encrypt -i secrets.yaml`;
     const { run, ok, sh, read } = await aRepository('secrets.yaml', partly);
@@ -141,7 +155,9 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     exited(refused, 'refused');
     expect(refused.stderr).toMatch(gaps);
     expect(refused.stderr).not.toContain('plain text');
-    await sh(`${rule()}; ${sopsCureIn(refused.stderr)}`);
+    expect(refused.stderr).not.toContain('Run: sops');
+    await sh(rule());
+    await sh(sopsCureIn((await run(ROTATION)).stderr));
     exited(await run(ROTATION));
     expect(read('secrets.yaml')).toMatch(/bootstraptoken: ENC/);
   });
@@ -159,6 +175,23 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     expect(planned.stdout + planned.stderr).not.toMatch(/git (may )?track/);
     await ok('cluster rotate --only talos-token,bootstrap-token,cluster-identity --compromised --yes --settle 1s');
     await ok('cluster status --check');
+  });
+
+  it('is cured for good by the command that a dry run prints', async () => {
+    const { run, sh } = await aRepository('secrets.yaml talosconfig', "printf '!talosconfig' >.gitignore");
+
+    const { stdout } = await run('cluster rotate --only talos --dry-run');
+
+    await sh(cureIn(stdout));
+    expect(await sh('git add -A; git ls-files secrets.yaml talosconfig')).toBe('');
+  });
+
+  it('leaves a warning to a renewal, and to a check in which git fails', async () => {
+    const { ok, sh } = await aRepository('secrets.yaml talosconfig');
+    expect(await ok('cluster credentials')).toMatch(/warning: git tracks \S+talosconfig/);
+    await sh('echo damaged >.git/index');
+
+    expect(await ok('cluster status --check')).toMatch(/Warning: git may track .*secrets.yaml.*fatal: .*index/);
   });
 
   it('is refused before the first step of a verification', async () => {
