@@ -141,8 +141,8 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
     ...step,
     description: withPreviousKeyAdvice(
       withProxyAdvice(withEndpoints(step, store, compared), compared.incomplete),
-      // During an operation, each restart fails the same check for a moment.
-      running ? [] : answering,
+      answering,
+      running !== undefined,
     ),
   };
   const assessment = { ...ofWorkloads, findings, ...(next && { next }) };
