@@ -78,7 +78,8 @@ export async function installTraefiks(cluster: TalosCluster): Promise<void> {
 /** Installs a pod that writes one file into an emptyDir after its init container, and waits until it has. */
 export async function installWriter(cluster: TalosCluster): Promise<void> {
   await applyManifests(cluster, ['writer']);
-  succeeded('wait', await cluster.kubectl(['-n', 'apps', 'rollout', 'status', 'deployment/writer', '--timeout=5m']));
+  const ready = ['-n', 'apps', 'get', 'deployment/writer', '-o=jsonpath={.status.readyReplicas}'];
+  await waitFor('the writer', 300_000, async () => succeeded('get', await cluster.kubectl(ready)) === '1', 2_000);
 }
 
 /** Installs the applications that Ichor can restart, and waits until Traefik and Prometheus answer. */

@@ -65,12 +65,12 @@ spec:
       initContainers:
         - name: init
           image: busybox:1
-          command: [chmod, "700", /data]
+          command: [sh, -c, "[ -w /data ]"]
           volumeMounts: [{ name: data, mountPath: /data }]
       containers:
         - name: writer
           image: busybox:1
-          command: [sh, -c, "sleep 2; [ -e /data/state ] || date > /data/state; trap exit TERM; sleep 86400 & wait"]
-          readinessProbe: { exec: { command: [test, -s, /data/state] }, periodSeconds: 1 }
+          command: [sh, -c, "sleep 2; [ -e /data/state ] || echo $RANDOM$RANDOM > /data/state; trap exit TERM; sleep 86400 & wait"]
+          readinessProbe: { exec: { command: [sh, -c, "[ -s /data/state ]"] }, periodSeconds: 1 }
           volumeMounts: [{ name: data, mountPath: /data }]
       volumes: [{ name: data, emptyDir: {} }]
