@@ -1,6 +1,6 @@
 import { during, reboots } from './builders.ts';
 import { withObstacles } from './obstacles.ts';
-import { type Pin, timesOf, told } from './pin.ts';
+import { type Pin, told } from './pin.ts';
 import { plainScenarioOf } from './scenario.ts';
 
 const PLAN = 'W1 the plan names an unavoidable outage';
@@ -28,14 +28,6 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
     rules: [PLAN],
     when: ({ apps: [{ kind, past }], message }) =>
       kind === 'DaemonSet' && past === 'crash-loop' && /^the eviction .* leaves 0 of/.test(message),
-  },
-  'a worker loses power with a replica, and the rotation after an abort counts the rest': {
-    scenario: withObstacles(plainScenarioOf(270_010_003)),
-    rules: ['W2 working means ready'],
-    when(failure) {
-      const [lostAt] = timesOf(failure, ` ${failure.apps[0].name}-\\S+ on w\\d stops: power loss`);
-      return lostAt < timesOf(failure, 'ichor operation abort').at(-1);
-    },
   },
   'a workload loses its other replicas after the plan': {
     scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),
