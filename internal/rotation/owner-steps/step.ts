@@ -51,9 +51,12 @@ export function outcomeSteps(outcomes: WorkloadOutcomes, stale: StaleWorkloads |
       return { owner, command, ...(reason && { reason }), ...(remark && { note: remark }) };
     });
   if (items.length === 0) return [];
+  const isAnyLeft = outcomes.items.some(
+    ({ outcome, action, leftBecause }) => outcome === 'Unknown' && (action === 'Left' || leftBecause !== undefined),
+  );
   const advice = stale
     ? `Some may not have loaded the new Kubernetes CA. ${stale.advice}`
-    : outcomes.counts.Unknown > 0 && 'A pod that still uses an old token gets 401 until you restart it.';
+    : isAnyLeft && 'A pod that still uses an old token gets 401 until you restart it.';
   return [
     {
       text: [countsText(outcomes), advice, unverifiedText(outcomes)].filter(Boolean).join(' '),

@@ -42,6 +42,7 @@ it.each([DEFAULT_CA, KEY])('judges a pod with an init container by its requests 
 
   expect([code, desk.fates(), check.code], text).toEqual([0, [...Array(5).fill([1]), 'replaced'], 11]);
   const rows = desk.apps.map(({ spec }) => check.rows.find(({ owner }) => owner.endsWith(`/${spec.name}`)));
+  expect(text).not.toContain('until you restart it');
   const [copying, , , silent] = rows;
   expect(rows.map(({ outcome }) => outcome).join(' ')).toBe('CutOff CutOff Working Unknown Working Working');
   expect(copying.command).toContain('rollout restart deployment/alder');
