@@ -17,8 +17,8 @@ import {
 } from '../talos/real-applications.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
-import { startIchor } from './ichor-process.ts';
 import { annotateAsPrinted, runAsPrinted, untilAwaited } from './owner-restarts.ts';
+import { outcomesIn } from './status-check.ts';
 import { terminalIn } from './terminal.ts';
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['micromamba'], root: true, linux: true };
@@ -44,13 +44,7 @@ describeReal('a rotation beside Vault, Traefik and Prometheus', NEEDS, () => {
     Number(await kubectl(`get deploy ${name} -o=jsonpath={.metadata.generation}`)) - 1;
   const readOwnersPods = () => kubectl('get pods vault-0 rereading-0 -o=jsonpath={..containerID}');
 
-  async function notWorking() {
-    const status = startIchor(['cluster', 'status', '-o', 'json', '--dir', directory.path], { home: directory.path });
-    await status.ended;
-    const output = status.output();
-    const { workloads } = JSON.parse(output.slice(output.indexOf('{'), output.lastIndexOf('}') + 1));
-    return workloads.items.filter(({ outcome }) => outcome !== 'Working');
-  }
+  const notWorking = async () => (await outcomesIn(directory.path)).filter(({ outcome }) => outcome !== 'Working');
   const unresolved = async () =>
     Object.fromEntries((await notWorking()).map(({ owner, outcome }) => [owner.split('/').at(-1), outcome]));
 

@@ -12,7 +12,7 @@ import {
 } from '../talos/real-applications.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
-import { expectCheckPasses } from './status-check.ts';
+import { expectCheckPasses, outcomesIn } from './status-check.ts';
 import { terminalIn } from './terminal.ts';
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['micromamba'], root: true, linux: true };
@@ -93,8 +93,11 @@ describeReal("a default rotation beside Prometheus's database in an emptyDir", N
       await expect.poll(() => successesOf(cluster, name), EVENTUALLY).toBeGreaterThan(soFar);
     });
 
-    it('passes the check', { timeout: 480_000 }, async () => {
+    it('passes the check, in which Prometheus works despite its init container', { timeout: 480_000 }, async () => {
       await expectCheckPasses(directory.path, ['--dir', directory.path]);
+      expect(await outcomesIn(directory.path)).toContainEqual(
+        expect.objectContaining({ owner: 'apps/StatefulSet/prometheus-main', outcome: 'Working' }),
+      );
     });
   });
 });

@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import type { WorkloadRow } from '../../api/v1alpha1/index.ts';
 import { startIchor } from './ichor-process.ts';
 
 const PENDING = 12;
@@ -12,4 +13,12 @@ export async function expectCheckPasses(home: string, target: string[]): Promise
   }
   await expect.poll(check, { timeout: 420_000, interval: 15_000 }).not.toBe(PENDING);
   expect(codes.at(-1)).toBe(0);
+}
+
+/** The workloads' outcomes in the status of a cluster directory. */
+export async function outcomesIn(directory: string): Promise<WorkloadRow[]> {
+  const status = startIchor(['cluster', 'status', '-o', 'json', '--dir', directory], { home: directory });
+  await status.ended;
+  const output = status.output();
+  return JSON.parse(output.slice(output.indexOf('{'), output.lastIndexOf('}') + 1)).workloads.items;
 }
