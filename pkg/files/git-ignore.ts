@@ -42,7 +42,7 @@ export async function excludeFromGit(
   const files = await ruleFiles(directory);
   const { shared, local } = files;
   const rules = lacking(local, rulesFor('', patterns));
-  if (rules.length > 0 && (isMovable || local.state === 'ours') && (await isEditable(files, 'add')))
+  if (rules.length > 0 && (isMovable || local.state === 'ours') && (await isEditable(files)))
     await append(local, local.state === 'missing' ? [LOCAL_HEADER + SELF_RULE, HEADER, ...rules] : rules);
   if (shared !== undefined) await append(shared, [HEADER, ...rulesFor(shared.prefix, patterns)]);
 }
@@ -107,8 +107,7 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
       .filter((line) => !rulesFor(prefix, [pattern]).includes(line.trimEnd()))
       .join('\n');
   if (shared !== undefined) await rewrite(shared, without(shared, shared.prefix));
-  if (without(local, '') !== local.text && (await isEditable(files, 'remove')))
-    await rewrite(local, without(local, ''));
+  if (without(local, '') !== local.text && (await isEditable(files))) await rewrite(local, without(local, ''));
   if (local.state === 'theirs' && addedPatterns(local).includes(pattern) && (await trackingOf(local.path)) === false)
     await rewrite(
       local,
@@ -171,7 +170,7 @@ export async function hasOwnersIgnoreRules(directory: string): Promise<boolean> 
 export async function removeOwnIgnoreFile(directory: string): Promise<void> {
   if ((await readdir(directory)).join() !== '.gitignore') return;
   const files = await ruleFiles(directory);
-  if (await isEditable(files, 'remove')) await rm(files.local.path, { force: true });
+  if (await isEditable(files)) await rm(files.local.path, { force: true });
 }
 
 async function ruleFiles(directory: string): Promise<RuleFiles> {
@@ -193,13 +192,11 @@ async function ruleFiles(directory: string): Promise<RuleFiles> {
 
 /**
  * Whether the `.gitignore` is Ichor's to write. That at the top of a work tree is left for the owner to create. If git
- * cannot tell whether it tracks the file, the keys come first: a rule is added, and none is removed.
+ * cannot tell whether it tracks the file, the keys come first: a plain one is hidden, and an encrypted bundle is not.
  */
-async function isEditable({ shared, local }: RuleFiles, change: 'add' | 'remove'): Promise<boolean> {
+async function isEditable({ shared, local }: RuleFiles): Promise<boolean> {
   const isOurs = local.state === 'ours' || (local.state === 'missing' && shared?.prefix !== '');
-  if (!isOurs) return false;
-  const tracking = await trackingOf(local.path);
-  return change === 'add' ? tracking !== true : tracking === false;
+  return isOurs && (await trackingOf(local.path)) !== true;
 }
 
 /** Ichor only appends, so whatever precedes its header is the owner's. */
