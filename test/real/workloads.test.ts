@@ -81,8 +81,12 @@ describeReal("Ichor's handling of workloads, on a real control plane", { tools: 
 
   it('reports bare pods, emptyDir data and a disruption budget that can never be met as risks of a drain', async () => {
     await create('/api/v1/nodes', { metadata: { name: 'cp2' } });
+    const containers = [{ name: 'main', image: 'none', volumeMounts: [{ name: 'data', mountPath: '/data' }] }];
     await expect
-      .poll(() => createPod('cache', { nodeName: 'cp2', volumes: [{ name: 'data', emptyDir: {} }] }), PATIENT)
+      .poll(
+        () => createPod('cache', { nodeName: 'cp2', containers, volumes: [{ name: 'data', emptyDir: {} }] }),
+        PATIENT,
+      )
       .toBeDefined();
     // A budget does not hold a Pending pod.
     await client.request({
