@@ -43,12 +43,6 @@ const keepsPolling = (clients: readonly ClientSpec[]): boolean =>
 
 const STOPPED_POLLING = / is Unknown: .* since the service-account key was replaced, and it has stopped polling/;
 
-/** How many clients of this kind in a container have lost the API, and have not regained it. */
-function lostCount(failure: Finding, calls: ClientSpec['calls'], container: number): number {
-  const client = ` ${failure.apps[0].name}-\\S+ the ${calls} of container ${container}`;
-  return timesOf(failure, `${client} loses`).length - timesOf(failure, `${client} regains`).length;
-}
-
 /** A workload that Ichor leaves to its owner. */
 const LEFT = { kind: 'StatefulSet', strategy: 'OnDelete' } as const;
 const CHECK_PASSES = 'W2 the check fails while a workload that Ichor left is cut off';
@@ -127,33 +121,6 @@ const PINS: Readonly<Record<string, Pin>> = {
       STOPPED_POLLING.test(failure.message) &&
       keepsPolling(containerOf(failure)),
   },
-  'a watcher recovers, and only one of two pollers under one user agent stays cut off': {
-    scenario: aScenario('1+0', `${KEY} --skip-workload apps/alder`, {
-      ...LEFT,
-      past: 'young',
-      containers: [
-        [
-          { ...POLL, every: 30 },
-          { ...POLL, every: 30, token: 'never' },
-        ],
-        [
-          { ...WATCH, token: 'slowly' },
-          { ...POLL, leads: true },
-        ],
-      ],
-    }),
-    rules: ['W3 an alarm stays'],
-    when(failure) {
-      const [{ name, containers }] = failure.apps;
-      const isHidden = (clients: readonly ClientSpec[], at: number): boolean =>
-        lostCount(failure, 'watch', at) === 0 && (lostCount(failure, 'poll', at) === 0 || keepsPolling(clients));
-      return (
-        STOPPED_POLLING.test(failure.message) &&
-        told(failure, `/${name}: .*CutOff, failing: it watched the API`) &&
-        containers.every(isHidden)
-      );
-    },
-  },
   'the log loses the habit of a poller beside a watcher that works': {
     scenario: aScenario(
       '1+0',
@@ -205,13 +172,6 @@ const PINS: Readonly<Record<string, Pin>> = {
         ends.some((end) => end < switchAt && switchAt - end <= 300)
       );
     },
-  },
-  'one of two pollers that were cut off recovers': {
-    scenario: { ...plainScenarioOf(20_234), flags: `${KEY} --skip-workload apps/birch` },
-    rules: ['W3 an alarm stays'],
-    when: (failure) =>
-      / is Unknown: .*it has stopped polling/.test(failure.message) &&
-      told(failure, ` ${failure.apps[0].name}-.* the poll .* regains the API`),
   },
   'an old crash loop looks ready in a new pod': {
     scenario: plainScenarioOf(3042),

@@ -121,11 +121,6 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'the other poller has its own container': withApps({ containers: [[{ ...POLL, token: 'slowly' }], [POLL]] }),
     'Ichor calls the workload working': rewritten('is Unknown', 'is Working'),
   },
-  'a watcher recovers, and only one of two pollers under one user agent stays cut off': {
-    'the watcher is still cut off': without(/the watch .* regains/),
-    'the other poller has its own container': withApps({ containers: [[{ ...POLL, token: 'never' }], [POLL]] }),
-    'a poller raised the alarm': rewritten('it watched the API', 'it called the API steadily'),
-  },
 };
 
 describe.each(Object.entries(OTHER_CAUSES))('the pin "%s"', (name, changes) => {

@@ -114,10 +114,4 @@ export const SCRIPT_PINS: Readonly<Record<string, Pin>> = {
           placement === 'large' && budget && told(failure, `held by PodDisruptionBudget ${name}`),
       ),
   },
-  'a replica is down for the drain of a leak response that the owner aborts and starts again': {
-    scenario: scenarioOf(5_136),
-    rules: ['W2 working means ready'],
-    when: ({ scenario: { flags, mishap }, message }) =>
-      flags.includes('--compromised') && mishap?.what === 'abort' && message.includes('came back after the reboot'),
-  },
 };
