@@ -309,9 +309,11 @@ export function budgets(app: App) {
 
 export function claims(app: App) {
   const { spec } = app;
+  // A claim beside emptyDirs is attached to no node, so pods that share it can run on several.
+  const isShared = spec.claim && spec.kind === 'Deployment' && spec.replicas > 1 && !spec.detachSeconds;
   return Array.from({ length: hasClaims(app) ? spec.replicas : 0 }, (_, slot) => ({
     metadata: metadataOf(`data-${spec.name}-${slot}`),
-    spec: { accessModes: ['ReadWriteOnce'], volumeName: `volume-${spec.name}-${slot}` },
+    spec: { accessModes: [isShared ? 'ReadWriteMany' : 'ReadWriteOnce'], volumeName: `volume-${spec.name}-${slot}` },
     status: { phase: 'Bound' },
   }));
 }
