@@ -1,6 +1,6 @@
-import { during, reboots } from './builders.ts';
+import { aScenario, during, reboots } from './builders.ts';
 import { withObstacles } from './obstacles.ts';
-import { type Pin, told } from './pin.ts';
+import { type Pin, timesOf, told } from './pin.ts';
 import { plainScenarioOf } from './scenario.ts';
 
 const PLAN = 'W1 the plan names an unavoidable outage';
@@ -28,6 +28,41 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
     rules: [PLAN],
     when: ({ apps: [{ kind, past }], message }) =>
       kind === 'DaemonSet' && past === 'crash-loop' && /^the eviction .* leaves 0 of/.test(message),
+  },
+  'the owner presses Ctrl-C early in a slow reboot': {
+    scenario: reboots('1+1', [{ placement: 'pinned', startSeconds: 120 }], {
+      ...during('reboot', 'ctrl-c', 10),
+      bootSeconds: 120,
+    }),
+    rules: ['W7 a rebooted node is released'],
+    when(failure) {
+      const commands = failure.story.findLastIndex((line) => line.includes(' $ ichor cluster rotate'));
+      const last = { ...failure, story: failure.story.slice(commands) };
+      return (
+        told(last, 'mishap: ctrl-c') &&
+        told(last, 'waiting to return \\S+ to service') &&
+        told(last, '[$] ichor operation get')
+      );
+    },
+  },
+  'without a drain, a reboot stops a pod that its StatefulSet cannot create, and the owner aborts and starts again': {
+    scenario: aScenario(
+      '3+0',
+      '--only etcd --drain never',
+      { name: 'cedar', kind: 'StatefulSet', replicas: 2, placement: 'local', past: 'sick-replica', hasRole: false },
+      { seed: 9_310_107, onBlock: 'start-again' },
+    ),
+    rules: ['W3 a workload that is down raises an alarm'],
+    when(failure) {
+      const [{ name }] = failure.apps;
+      const [stoppedAt] = timesOf(failure, ` ${name}-\\S+ on \\S+ stops: reboot`);
+      const wasAnnounced = told(failure, `may not come back: .*/${name} .*it creates no later pod`);
+      return (
+        failure.message.endsWith('is not listed') &&
+        wasAnnounced &&
+        stoppedAt <= timesOf(failure, '[$] ichor operation abort')[0]
+      );
+    },
   },
   'a workload loses its other replicas after the plan': {
     scenario: reboots('1+1', [{ replicas: 2, placement: 'apart' }], during('drain', 'replica-fails', 0)),

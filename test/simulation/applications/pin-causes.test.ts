@@ -64,6 +64,14 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'the node has never lost power': withApps({ hadPowerCut: false }),
     'the volume is empty': withApps({ emptyDirs: [{ name: 'config', holds: 'nothing' }] }),
   },
+  'the owner presses Ctrl-C early in a slow reboot': {
+    'nobody pressed Ctrl-C': without(/mishap: ctrl-c/),
+    'Ichor is still running': without(/ichor operation get/),
+  },
+  'without a drain, a reboot stops a pod that its StatefulSet cannot create, and the owner aborts and starts again': {
+    'the plan did not name the workload': rewritten(/it creates no later pod/g, ''),
+    'the owner did not abort': without(/[$] ichor operation abort/),
+  },
   'a moved pod preempts a workload, and no reboot waits for that': {
     'Ichor evicted the workload': rewritten('stops: preemption', 'stops: eviction'),
     'no drained pod has a higher priority': withApps({ priority: 0 }),
