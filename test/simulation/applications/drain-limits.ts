@@ -1,7 +1,8 @@
 import { aScenario, during, reboots } from './builders.ts';
+import { withDatabases } from './databases.ts';
 import { withObstacles } from './obstacles.ts';
 import { type Pin, timesOf, told } from './pin.ts';
-import { plainScenarioOf } from './scenario.ts';
+import { plainScenarioOf, scenarioOf } from './scenario.ts';
 
 const PLAN = 'W1 the plan names an unavoidable outage';
 
@@ -62,6 +63,15 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
         wasAnnounced &&
         stoppedAt <= timesOf(failure, '[$] ichor operation abort')[0]
       );
+    },
+  },
+  'the only ready replicas are tied to one node, beside one that is down': {
+    scenario: withDatabases(scenarioOf(9_310_236)),
+    rules: ['W1 a degraded workload keeps a ready pod'],
+    when(failure) {
+      const [{ name, placement, past }] = failure.apps;
+      const wasAnnounced = told(failure, `Down for a whole reboot of their node: .*\\b${name}\\b`);
+      return placement === 'local' && past === 'sick-replica' && wasAnnounced;
     },
   },
   'a workload loses its other replicas after the plan': {

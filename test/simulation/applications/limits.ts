@@ -12,11 +12,12 @@ import {
   WATCH,
 } from './builders.ts';
 import { CORPUS } from './corpus/stored.ts';
+import { withDatabases } from './databases.ts';
 import { DRAIN_PINS } from './drain-limits.ts';
 import { type Pin, pin, timesOf, told } from './pin.ts';
 import { ROOM_PINS } from './room-limits.ts';
 import type { Finding } from './run.ts';
-import { plainScenarioOf } from './scenario.ts';
+import { plainScenarioOf, scenarioOf } from './scenario.ts';
 import { SCRIPT_PINS } from './script-limits.ts';
 import type { ClientSpec } from './world/model.ts';
 
@@ -73,6 +74,14 @@ const PINS: Readonly<Record<string, Pin>> = {
     rules: ['W9 a rotation asks only about a loss'],
     when: ({ apps: [{ hadPowerCut, emptyDirs = [] }] }) =>
       hadPowerCut === true && emptyDirs.some(({ holds }) => holds === 'init-file'),
+  },
+  'a pod that has long been unready restarts in place for the CA, and not for the key': {
+    scenario: withDatabases(scenarioOf(9_310_282)),
+    rules: ['W2 a spared workload keeps the API'],
+    when: (failure) =>
+      failure.message.includes('rereads its token never') &&
+      told(failure, ` of ${failure.apps[0].name}-\\S+ on \\S+ stops: restart in place`) &&
+      told(failure, `have not been ready since before the rotation: .*/${failure.apps[0].name}\\b`),
   },
   'a CSI node plugin calls too rarely for the audit log to show it': {
     scenario: aScenario('1+0', DEFAULT_CA, { ...CSI_PLUGIN, ...DAILY }),

@@ -72,6 +72,16 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'the plan did not name the workload': rewritten(/it creates no later pod/g, ''),
     'the owner did not abort': without(/[$] ichor operation abort/),
   },
+  'the only ready replicas are tied to one node, beside one that is down': {
+    'the plan named no outage': rewritten('Down for a whole reboot', ''),
+    'the replicas can move': withApps({ placement: undefined }),
+  },
+  'a pod that has long been unready restarts in place for the CA, and not for the key': {
+    'Ichor did not skip it': without(/have not been ready since before/),
+  },
+  'a moved pod preempts a replica, and the drain stalls to keep its majority': {
+    'no pod was preempted': without(/stops: preemption/),
+  },
   'a moved pod preempts a workload, and no reboot waits for that': {
     'Ichor evicted the workload': rewritten('stops: preemption', 'stops: eviction'),
     'no drained pod has a higher priority': withApps({ priority: 0 }),

@@ -1,5 +1,6 @@
 import { reboots } from './builders.ts';
 import { ERASES_DATA } from './checks/data.ts';
+import { fullScenarioOf } from './full-clusters.ts';
 import { explainedBy, LONG_OUTAGE, type Outage } from './long-outage.ts';
 import { drainsOf, type Pin, timesOf, told } from './pin.ts';
 import type { Finding } from './run.ts';
@@ -117,6 +118,18 @@ export const ROOM_PINS: Readonly<Record<string, Pin>> = {
     },
     rules: ['W1 the plan names an unavoidable outage'],
     when: lacksPreemptedReplica,
+  },
+  'a moved pod preempts a replica, and the drain stalls to keep its majority': {
+    scenario: fullScenarioOf(9_310_285),
+    rules: [LONG_OUTAGE],
+    when: explainedBy((outage) => {
+      const drain = drainOf(outage);
+      const stall = 'stopping its drain: .*would take the majority from \\S+/(\\w+) ';
+      const [, held] = RegExp(stall).exec(drain.story.at(-1)) ?? [];
+      return held && told(drain, ` ${held}-\\S+ on \\S+ stops: preemption`)
+        ? timesOf(drain, stall)[0] - outage.beganAt
+        : 0;
+    }),
   },
   'the pods without room differ in priority': {
     scenario: reboots('1+1', [
