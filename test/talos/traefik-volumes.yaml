@@ -70,7 +70,12 @@ spec:
       containers:
         - name: writer
           image: busybox:1
-          command: [sh, -c, "sleep 2; [ -e /data/state ] || echo $RANDOM$RANDOM > /data/state; trap exit TERM; sleep 86400 & wait"]
+          command:
+            [
+              sh,
+              -c,
+              "sleep 2; [ -e /data/state ] || echo $RANDOM$RANDOM > /data/state; trap exit TERM; sleep 86400 & wait",
+            ]
           readinessProbe: { exec: { command: [sh, -c, "[ -s /data/state ]"] }, periodSeconds: 1 }
           volumeMounts: [{ name: data, mountPath: /data }]
       volumes: [{ name: data, emptyDir: {} }]
