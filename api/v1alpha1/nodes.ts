@@ -56,6 +56,7 @@ export const NODE_SPEC_FIELDS = {
 
 /** Status fields about what a reboot does to storage and workloads. */
 export const REBOOT_STATUS_FIELDS = {
+  certainReboots: z.array(z.string()).optional(),
   nextReboot: z
     .strictObject({
       machine: z.string(),
@@ -112,7 +113,7 @@ export const NODE_DESCRIPTIONS = {
   'spec.drainTimeoutSeconds':
     'How long a drain may go without progress before Ichor uncordons the node. Default: 300. A pod that is stopping gets its grace period, for up to an hour or this time, whichever is longer.',
   'spec.reboots':
-    '`Always` (the default) reboots control planes for a new etcd CA. `Needed` spares one on which Talos, from 1.15, is verified to have restarted etcd itself. It is untested on a real Talos 1.15.',
+    '`Needed` (the default) spares a control plane its reboots for a new etcd CA if Talos, from 1.15, is verified to have restarted etcd itself. `Always` reboots every control plane.',
   'spec.rebootMode':
     '`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec.',
   'spec.ignoreStorage':
@@ -127,6 +128,8 @@ export const NODE_DESCRIPTIONS = {
   'status.caRotation.retiredNodes': 'The control planes that the operation has removed.',
   'status.caRotation.leftOutNodes':
     'The excluded workers that were behind at the end of the last stage, and those whose Node vanished in a reboot.',
+  'status.caRotation.certainReboots':
+    'The control planes whose reboots were certain at the start, if Talos restarts etcd on any. A reboot of another one waits while it would erase data.',
   'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',
   'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
   'status.caRotation.takenDown': 'The workloads that the current drain has moved, and waits for.',

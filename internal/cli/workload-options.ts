@@ -32,11 +32,11 @@ export const SKIP_WORKLOAD_OPTION: OptionSpec = {
   isList: true,
 };
 
-/** The option that spares control planes their reboots, shared with `cluster verify`. */
+/** The option that says when control planes reboot, shared with `cluster verify`. */
 export const REBOOTS_OPTION: OptionSpec = {
   flags: '--reboots <when>',
   summary:
-    'when to reboot control planes for a new etcd CA; needed spares those on which Talos restarts etcd itself (1.15, untested there), and a new rotation uses always',
+    'when to reboot control planes for a new etcd CA; a new rotation uses needed, which spares those on which Talos restarts etcd itself, from 1.15',
   choices: Object.keys(REBOOT_CHOICES),
 };
 

@@ -87,8 +87,8 @@ export interface LaneContext {
   operations(): Promise<readonly TalosOperation[]>;
   /** Pauses or resumes an operation, without the delay of starting a process. */
   setPaused(operation: string, paused: boolean): Promise<void>;
-  /** Gives up the pods that a reboot of the control planes would erase, and names them. */
-  acceptLosses(): Promise<string | undefined>;
+  /** Gives up the pods that the certain reboots would erase, and names them. `reboots` is the option's value. */
+  acceptLosses(reboots: string | undefined): Promise<string | undefined>;
   /** Reads the current bundle. */
   bundle(): Promise<SecretsBundle>;
   /** The value of `--reboots` for the steps `etcd` and `all`. */

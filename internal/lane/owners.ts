@@ -9,8 +9,8 @@ const ERASED = 'annotated as safe to evict, and erased by a reboot';
 const LEFT = 'not restarted, and may have lost API access';
 
 /** Lets a rotation of the etcd CA start, although its reboots erase some pods or their data, and reports those. */
-export async function acceptLosses(context: LaneContext, checks: Checks): Promise<void> {
-  const pods = await context.acceptLosses();
+export async function acceptLosses(context: LaneContext, checks: Checks, reboots = context.reboots): Promise<void> {
+  const pods = await context.acceptLosses(reboots);
   if (pods === undefined) return;
   checks.figure(ERASED, pods);
   context.say(`  warning: ${ERASED}: ${pods}`);

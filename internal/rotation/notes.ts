@@ -42,12 +42,6 @@ export function blocking(text: string, hint?: string): Draft {
   return { text, ...(hint !== undefined && { hint }), blocks: true };
 }
 
-/** Rewords a note about reboots for a plan that expects none. Only a risk remains a warning, and no block is certain. */
-export function ifRebooted({ blocks: _blocks, ...note }: Note): Note {
-  const text = `Only if a node has to reboot: ${note.text}`;
-  return { ...note, text, rank: note.rank === 'risk' ? 'risk' : 'background' };
-}
-
 /** Each note once, the most important first. */
 export function ranked(all: readonly Note[]): Note[] {
   const unique = [...new Map(all.map((note) => [note.text, note])).values()];

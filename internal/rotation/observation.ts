@@ -162,6 +162,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly isClusterEndpoint?: true;
   /** Its config makes the kubelet request its serving certificate from the cluster. */
   readonly usesServerTlsBootstrap?: true;
+  /** Its config gives pods access to the Talos API, so a control plane runs Talos's ServiceAccount controller. */
+  readonly podsHaveTalosAccess?: true;
 }
 
 /** The Talos virtual IPs of one control plane. */
@@ -229,6 +231,8 @@ export interface MachineObservation {
   readonly etcdServed?: Reading<{ readonly client: Fingerprint | undefined; readonly peer: Fingerprint | undefined }>;
   /** Read while it can spare the node its reboot. */
   readonly etcdLoaded?: Reading<EtcdLoadedReading>;
+  /** This host cannot probe its etcd. Tried only before the start, on a node whose Talos restarts etcd. */
+  readonly isEtcdClosed?: true;
 }
 
 /** A machine that discovery lists but that has no Node. */
@@ -401,6 +405,8 @@ export interface Needs {
   readonly etcdServed: boolean;
   /** The nodes that have this stage's config, and may be spared their reboot. */
   readonly etcdLoaded?: readonly string[];
+  /** Whether to find out on which nodes etcd can be probed. */
+  readonly etcdPorts?: true;
   readonly rebootRisks: boolean;
   readonly authentication: boolean;
   readonly rootCa: boolean;

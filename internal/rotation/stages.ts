@@ -13,6 +13,7 @@ import { switchNoted } from './outcomes/switches.ts';
 import { leftUnverified } from './outcomes/unverified.ts';
 import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';
+import { noteCertainReboots } from './reboot/unasked.ts';
 import { sourceIsUsable } from './source/gate.ts';
 import { type OpenStage, openStages } from './summaries.ts';
 import { askTracks } from './track.ts';
@@ -69,8 +70,11 @@ export function start(context: Context): Decision {
 function enter(context: Context, stage: OperationStage): Decision {
   const entries = context.tracks.map((track) => track.enter?.(context, stage));
   const approval = context.stage === 'Pending' ? approveNodes(context) : undefined;
+  const reboots = context.stage === 'Pending' ? noteCertainReboots(context) : undefined;
   const switched = switchNoted(context, stage);
-  const patches = [...entries.map((entry) => entry?.after), approval, switched].filter((patch) => patch !== undefined);
+  const patches = [...entries.map((entry) => entry?.after), approval, reboots, switched].filter(
+    (patch) => patch !== undefined,
+  );
   const verified = `${context.observation.operation.status.stage} is verified on every node; entering ${stage}`;
   const { reason = 'StageProved', message = verified } = entries[0] ?? {};
   return act({ kind: 'enter-stage', stage }, reason, message, patches.length > 0 ? { after: merged(patches) } : {});

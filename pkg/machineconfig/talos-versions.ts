@@ -1,5 +1,5 @@
-/** The range of Talos 1.x minor versions in `TALOS_FEATURES`, and the newest on which real rotations were tested. */
-export const TALOS_MINORS = { oldest: 9, tested: 14, known: 15 } as const;
+/** The range of Talos 1.x minor versions in `TALOS_FEATURES`. */
+export const TALOS_MINORS = { oldest: 9, known: 15 } as const;
 
 /** The first and last minor versions of Talos 1 that have a feature. */
 interface Span {

@@ -22,13 +22,13 @@ describeReal('Ichor on a 3+1 cluster whose Talos restarts etcd', { tools: RIG_TO
   const worksWith = async (secrets) => workingSecrets(await tryLeakedSecrets(cluster, secrets)).includes('etcd');
 
   /** Rotates the etcd CA, and returns which machines have another boot ID. */
-  async function rotate(reboots) {
+  async function rotate(...options) {
     const [boots, old] = [bootIds(), await readFile(cluster.secretsFile, 'utf8')];
     expect(await worksWith(old)).toBe(true);
-    const args = ['--only', 'etcd', '--reboots', reboots];
+    const args = ['--only', 'etcd', ...options];
     const request = { cluster, directory: directory.path, command: 'rotate', attemptMs: BUSY_ATTEMPT_MS };
     const { output, exitCode, traffic, stages, wallMs } = await observeRotation({ ...request, args });
-    sayOnStderr(`${output}\n${JSON.stringify({ reboots, wallMs, stages, load: loadavg(), traffic })}`);
+    sayOnStderr(`${output}\n${JSON.stringify({ options, wallMs, stages, load: loadavg(), traffic })}`);
     await directory.handBack();
     expect(exitCode).toBe(0);
     expect(traffic).toMatchObject({ failures: [], lostWrites: 0 });
@@ -47,11 +47,11 @@ describeReal('Ichor on a 3+1 cluster whose Talos restarts etcd', { tools: RIG_TO
 
   afterAll(() => stack.disposeAsync());
 
-  it('replaces the etcd CA without a reboot or a failed request, with --reboots needed', async () => {
-    expect(await rotate('needed')).toEqual([false, false, false, false]);
+  it('replaces the etcd CA without a reboot or a failed request', async () => {
+    expect(await rotate()).toEqual([false, false, false, false]);
   }, 1_800_000);
 
   it('reboots the control planes all the same with --reboots always', async () => {
-    expect(await rotate('always')).toEqual([true, true, true, false]);
+    expect(await rotate('--reboots', 'always')).toEqual([true, true, true, false]);
   }, 3_000_000);
 });

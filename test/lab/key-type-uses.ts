@@ -110,7 +110,7 @@ async function tryEveryUse(algorithm: KeyAlgorithm): Promise<void> {
   await ichor('cluster verify --dir prod --only before --yes');
 
   // Rotation, exports, credentials and signed reports.
-  await ichor(`${ROTATE} --yes --follow --settle 1s --reboots needed`);
+  await ichor(`${ROTATE} --yes --follow --settle 1s`);
   const rotated = await exported('--dir prod');
   expect(differingTargets(rotated, made.bundle)).toEqual(CA_TARGETS);
   expect(keysOf(rotated)).toEqual(keys);

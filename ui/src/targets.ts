@@ -7,7 +7,7 @@ export interface Target {
 export const SECRETS: readonly Target[] = [
   { name: 'talos', title: 'Talos API CA', description: 'Replaces every talosconfig.' },
   { name: 'kubernetes', title: 'Kubernetes API CA', description: 'Replaces every kubeconfig.' },
-  { name: 'etcd', title: 'etcd CA', description: 'Reboots the control planes, one at a time.' },
+  { name: 'etcd', title: 'etcd CA', description: 'Before Talos 1.15, reboots the control planes.' },
   {
     name: 'kubernetes-aggregator',
     title: 'Aggregator CA',

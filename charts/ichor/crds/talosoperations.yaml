@@ -396,7 +396,7 @@ spec:
                   minimum: 1
                   maximum: 86400
                 reboots:
-                  description: "`Always` (the default) reboots control planes for a new etcd CA. `Needed` spares one on which Talos, from 1.15, is verified to have restarted etcd itself. It is untested on a real Talos 1.15."
+                  description: "`Needed` (the default) spares a control plane its reboots for a new etcd CA if Talos, from 1.15, is verified to have restarted etcd itself. `Always` reboots every control plane."
                   type: string
                   enum:
                     - Always
@@ -879,6 +879,11 @@ spec:
                             at:
                               type: string
                               format: date-time
+                    certainReboots:
+                      description: The control planes whose reboots were certain at the start, if Talos restarts etcd on any. A reboot of another one waits while it would erase data.
+                      type: array
+                      items:
+                        type: string
                     nextReboot:
                       description: The latest node whose storage and workloads were checked before its reboot.
                       type: object

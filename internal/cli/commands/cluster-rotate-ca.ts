@@ -26,9 +26,9 @@ export const clusterRotateCa: Command = {
   path: ['cluster', 'rotate-ca'],
   summary: 'rotate the CAs of a running cluster',
   details: `Shows a plan and asks for confirmation. The default is the Talos and Kubernetes API CAs.
-Rotating the etcd CA reboots each control plane twice, one at a time. A control plane is
-rebooted a third time if Ichor cannot verify that its etcd serves the new certificate.
-Workers are not rebooted.
+Up to Talos 1.14, rotating the etcd CA reboots each control plane twice, one at a time, and
+a third time if Ichor cannot verify that its etcd serves the new certificate. From 1.15, it
+normally needs no reboot. Workers are not rebooted.
 
 Run the command again to resume an interrupted rotation with the same new CAs.
 The rotation keeps its options unless you set them again.

@@ -31,7 +31,7 @@ export const clusterRotate: Command = {
   path: ['cluster', 'rotate'],
   summary: 'rotate any or all of the nine secrets together',
   details: `Shows one plan and asks for confirmation. The targets share their config changes and restarts.
-The etcd CA reboots each control plane twice, and a third time if its new certificate cannot be verified.
+Up to Talos 1.14, the etcd CA reboots each control plane two or three times. From 1.15, it normally needs no reboot.
 Without --all or --only, it resumes the rotation in progress.
 
 Examples:

@@ -38,7 +38,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
   if (plan.blocked !== undefined) return [title, ...warnings].join('\n');
   const { access } = observation;
   const listsAccess = access !== undefined && (verbose || access.items.length + access.unread.length > 0);
-  const reboots = value.reboots.atMost > 0;
+  const reboots = value.reboots.atLeast > 0;
   return [
     title,
     ...stageLines(value, verbose),
@@ -141,7 +141,7 @@ function clientLines({ clients, verbose }: PlanExtras, command: string): string[
 }
 
 function rebootLine({ reboots: { atLeast, atMost }, rebootsWorkers }: Plan): string {
-  if (atMost === 0) return 'No node reboots.';
+  if (atLeast === 0) return atMost === 0 ? 'No node reboots.' : 'No reboot is planned.';
   const count = `${atLeast === atMost ? atMost : `${atLeast} to ${atMost}`} reboot${atMost === 1 ? '' : 's'}`;
   return `${count}, one at a time: ${rebootsWorkers ? 'every node, workers included' : 'control planes only'}.`;
 }
@@ -172,7 +172,7 @@ function timeLine({ value, spec }: RotationPlan): string {
   const { stages, keys, reboots } = value;
   const extras = [
     stages.some(({ name }) => name === 'AwaitingCredentials') && 'the hand-off',
-    spec.evacuationHook !== undefined && reboots.atMost > 0 && 'the evacuation hook',
+    spec.evacuationHook !== undefined && reboots.atLeast > 0 && 'the evacuation hook',
     keys && keys.tokenWaitMs > 0 && `up to ${duration(keys.tokenWaitMs)} for old tokens`,
   ].filter((each) => typeof each === 'string');
   return `About ${totalTime(value)} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;

@@ -31,14 +31,13 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
   }
   const common: Omit<LaneTarget, 'selection' | 'audit' | 'changeEndpoints'> = {
     kind,
-    async acceptLosses() {
+    async acceptLosses(reboots) {
       const { clock } = invocation.environment;
       // Earlier steps have replaced the credentials, so this takes new connections.
       using view = createClusterView({ store, connections: await invocation.environment.connections(), clock });
-      return await acceptLosses(
-        view,
-        await view.observe(draftOperation(specOf({ command: 'rotate', targets: ['etcd'] }), clock.now())),
-      );
+      const spec = specOf({ command: 'rotate', targets: ['etcd'] });
+      const draft = draftOperation(reboots === 'always' ? { ...spec, reboots: 'Always' } : spec, clock.now());
+      return await acceptLosses(view, await view.observe(draft));
     },
     readContext,
     async readProxies() {

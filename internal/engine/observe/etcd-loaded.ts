@@ -1,7 +1,7 @@
 import { etcdClientProfile } from '../../../pkg/pki/index.ts';
 import { ETCD_ROOT, SECRET_STATUS } from '../../../pkg/talos/index.ts';
 import type { KnownMachine } from '../../rotation/context.ts';
-import type { EtcdLoadedReading, Reading } from '../../rotation/observation.ts';
+import type { EtcdLoadedReading, MachineObservation, Reading } from '../../rotation/observation.ts';
 import type { IssueLeaf } from '../identities.ts';
 import type { CaChange } from '../material.ts';
 import type { Session } from '../session.ts';
@@ -37,6 +37,18 @@ export function observeEtcdLoaded(input: LoadedInput): Promise<Reading<EtcdLoade
       oldCa,
     };
   });
+}
+
+/** Whether this host cannot get that evidence. Without `allowIndirect`, Issuing needs the peer port too. */
+export async function isEtcdClosed(
+  { connections }: Session,
+  machine: MachineObservation,
+  allowIndirect: boolean,
+): Promise<boolean> {
+  const ports = allowIndirect ? [2379] : [2379, 2380];
+  const host = locate(machine).etcdAddress ?? machine.address;
+  const probes = await Promise.all(ports.map((port) => connections.probeTls({ host, port, trust: [] })));
+  return probes.some(({ chain }) => chain.length === 0);
 }
 
 /** What etcd's client port answers to a certificate of the old or the new CA. */

@@ -143,6 +143,7 @@ async function readTalos(
     ...(isPlane && { cluster: read.cluster }),
     ...(isPlane && isHostOf(machine, read.endpointHost) && { isClusterEndpoint: true }),
     ...(usesServerTlsBootstrap(text) && { usesServerTlsBootstrap: true }),
+    ...(read.podsHaveTalosAccess && { podsHaveTalosAccess: true }),
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),

@@ -10,6 +10,7 @@ import { mayLackLabel } from '../../rotation/membership/role-labels.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { blocksNothing } from '../../rotation/queue.ts';
+import { reportsEtcdCas } from '../../rotation/reboot/need.ts';
 import { isServing } from '../../rotation/restart.ts';
 import { keepsData } from '../../rotation/workloads/verdict.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
@@ -21,7 +22,7 @@ import { clockErrorMs, createOperationTime, type OperationTime } from '../operat
 import type { ClusterState, Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { createSparingReader, type SparingReader } from './absent-workers.ts';
-import { observeEtcdLoaded } from './etcd-loaded.ts';
+import { isEtcdClosed, observeEtcdLoaded } from './etcd-loaded.ts';
 import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
@@ -141,6 +142,8 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
   async function lookAt(machine: ListedMachine): Promise<MachineObservation> {
     const seen = await observeMachine({ session, state, machine, configs, replaced, heartbeats, now, owners, risks });
+    if (needs.etcdPorts && reportsEtcdCas(seen) && (await isEtcdClosed(session, seen, allowIndirect)))
+      return { ...seen, isEtcdClosed: true };
     const change = needs.etcdLoaded?.includes(machine.name) && changesOf(state).find(({ target }) => target === 'etcd');
     if (change && isKnown(seen) && seen.talos.value.etcdRestart?.isConfirmed && isServing(seen)) {
       const loaded = { session, machine: seen, change, issueLeaf: input.identities.issue, now: ports.clock.now() };

@@ -9,12 +9,16 @@ import {
 import { readOutages, readReadiness } from '../../../pkg/kube/nodes/readiness.ts';
 import { createMemberReader } from '../../../pkg/kube/workloads/members.ts';
 import { drainsNodes } from '../../rotation/drain/policy.ts';
+import type { Observation } from '../../rotation/observation.ts';
 import { rebootsNext } from '../../rotation/reboot/clearance.ts';
 import type { RebootObservation, RebootWorkloads } from '../../rotation/reboot/model.ts';
 import { awaitsWorkloads } from '../../rotation/reboot/readiness.ts';
+import { unaskedNodes } from '../../rotation/reboot/unasked.ts';
+import { contextOf } from '../../rotation/tracks.ts';
 import { wallTime } from '../../rotation/wall-time.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
 import { lastStopped } from '../workloads/last-stopped.ts';
+import { readUnacceptedLosses } from '../workloads/reboot-losses.ts';
 import { readStorageReports } from '../workloads/reporters.ts';
 import { viaAny } from './kubernetes.ts';
 import { createLeaderWatch, type LeaderWatch, readLeaderLeases } from './leaders.ts';
@@ -35,7 +39,16 @@ const leaders = new WeakMap<Memory, LeaderWatch>();
 /** Adds storage and workloads to an observation, while a node is being prepared for its reboot. */
 export async function observeReboot(input: ObserveInput, observed: Observed): Promise<Observed> {
   const { observation } = observed;
-  return { ...observed, observation: { ...observation, reboot: await readReboot(input, observed) } };
+  const [reboot, losses] = await Promise.all([readReboot(input, observed), readUnasked(input, observation)]);
+  return { ...observed, observation: { ...observation, reboot: { ...reboot, ...(losses && { losses }) } } };
+}
+
+async function readUnasked({ session }: ObserveInput, observation: Observation): Promise<RebootObservation['losses']> {
+  const { caRotation: status } = observation.operation.status;
+  if ((status.etcdDraining ?? status.etcdRebooting) !== undefined) return undefined;
+  const next = observation.machines.find((machine) => rebootsNext(status, machine));
+  const nodes = unaskedNodes(contextOf(observation), next);
+  return nodes.length === 0 ? undefined : readUnacceptedLosses(session, observation, nodes);
 }
 
 async function readReboot(input: ObserveInput, { observation, aheadMs }: Observed): Promise<RebootObservation> {

@@ -9,6 +9,7 @@ import {
   openMachineConfig,
   readShutdownDelayMs,
 } from '../../../pkg/machineconfig/index.ts';
+import { givesPodsTalosAccess } from '../../../pkg/machineconfig/talos-api-access.ts';
 import { readVirtualIps, type VirtualIp } from '../../../pkg/machineconfig/virtual-ip.ts';
 import { splitAddress } from '../../../pkg/net/index.ts';
 import { type Certificate, type Fingerprint, shortFingerprint } from '../../../pkg/pki/index.ts';
@@ -31,6 +32,7 @@ export interface ReadConfig {
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
   readonly virtualIps: readonly VirtualIp[];
+  readonly podsHaveTalosAccess: boolean;
   readonly cluster: ClusterNames;
   /** The host of the cluster endpoint. */
   readonly endpointHost?: string;
@@ -88,6 +90,7 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
         ...readOf(openMachineConfig(config, where), expected),
         shutdownDelayMs: readShutdownDelayMs(config),
         virtualIps: readVirtualIps(config),
+        podsHaveTalosAccess: givesPodsTalosAccess(config),
       };
       known.set(key, read);
       const [oldest] = known.keys();
@@ -100,7 +103,7 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
 function readOf(
   config: OpenMachineConfig,
   expected: Expected,
-): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps'> {
+): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps' | 'podsHaveTalosAccess'> {
   const { problems, apiServerPort, clusterName, endpoint, etcd, unfitFor, role } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;

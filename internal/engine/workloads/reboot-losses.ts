@@ -2,13 +2,29 @@ import { controllerOf, type KubeClient, listWorkloads, type PodObject } from '..
 import { emptyDirsOf } from '../../../pkg/kube/workloads/empty-dirs.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import { groupPods } from '../../../pkg/kube/workloads/owners.ts';
-import type { Loss } from '../../rotation/reboot/losses.ts';
+import { podsOnNodes } from '../../../pkg/kube/workloads/pods.ts';
+import type { Observation, Reading } from '../../rotation/observation.ts';
+import { type Loss, unaccepted } from '../../rotation/reboot/losses.ts';
+import { viaAny } from '../observe/kubernetes.ts';
 import type { Session } from '../session.ts';
 import { declaredBy } from './declared.ts';
 import { podsWithData } from './held-data.ts';
 import { ownerText } from './owner.ts';
 import { LISTING_FRESH_MS, type Look } from './pod-files.ts';
 import { surveyOf } from './survey.ts';
+
+/** What a reboot of these nodes would erase, although its owner has not given it up. */
+export async function readUnacceptedLosses(
+  session: Session,
+  { operation, machines, now }: Observation,
+  nodes: readonly string[],
+): Promise<Reading<Loss[]>> {
+  if (nodes.length === 0) return { known: true, value: [] };
+  const ask = machines.filter(({ role, talos }) => role === 'controlplane' && talos.known);
+  return viaAny({ session, ask }, async (client) =>
+    unaccepted(operation, await readLosses(session, client, await podsOnNodes(client, nodes), { machines, now })),
+  );
+}
 
 /** What a reboot of their nodes would erase of these pods. DaemonSets and static pods never count. */
 export async function readLosses(

@@ -24,7 +24,7 @@ export const all: Step = {
   id: 'all',
   title: 'Rotate all secrets as after a leak, try to abort past the point of no return, and try the old secrets',
   disturbs:
-    'reboots every control plane two or three times, one at a time, restarts every kubelet and workload, and replaces all credentials',
+    'before Talos 1.15, reboots every control plane two or three times, one at a time; restarts every kubelet and workload, and replaces all credentials',
   needs: ['before'],
   async run(context, checks) {
     const targets = targetsFor(context);

@@ -17,7 +17,7 @@ export const etcd: Step = {
   id: 'etcd',
   title: 'Rotate only the etcd CA',
   disturbs:
-    'reboots every control plane two or three times, one at a time, each after a drain, which erases the emptyDirs and bare pods there',
+    'restarts etcd on every control plane; before Talos 1.15, reboots each two or three times, one at a time, each after a drain, which erases the emptyDirs and bare pods there',
   needs: ['before'],
   async run(context, checks) {
     await acceptLosses(context, checks);

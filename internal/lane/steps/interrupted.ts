@@ -15,8 +15,21 @@ import { historyText } from './trust-files.ts';
 /**
  * The Talos CA adds a hand-off, which nobody completes without `--follow`. So the rotation stops before its point of no
  * return, however late this step acts. `--drain always` cordons a single node too, whose uncordon the step waits for.
+ * `--reboots always` gives it a reboot to interrupt on any version of Talos.
  */
-const ROTATE = ['cluster', 'rotate', '--only', 'etcd,talos', '--restart-policy', 'never', '--yes', '--drain', 'always'];
+const ROTATE = [
+  'cluster',
+  'rotate',
+  '--only',
+  'etcd,talos',
+  '--restart-policy',
+  'never',
+  '--yes',
+  '--reboots',
+  'always',
+  '--drain',
+  'always',
+];
 
 /**
  * Kills ichor just after it records a reboot and again during the reboot, then aborts before the point of no return.
@@ -31,7 +44,7 @@ export const interrupted: Step = {
     if (context.controller !== undefined && context.controller.kill === undefined) {
       throw new NotDone('needs --kill-controller');
     }
-    await acceptLosses(context, checks);
+    await acceptLosses(context, checks, 'always');
     const before = await Promise.all(planesOf(context).map((machine) => readPlane(context, machine)));
     const { result, watched } = await whileWatching(context, () => killTwice(context, checks));
     checkOneDown(context, checks, watched);

@@ -1,5 +1,7 @@
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import type { Checks } from '../checks.ts';
 import type { LaneContext } from '../model.ts';
+import type { Machine } from '../readings.ts';
 import { isSent, planesOf } from '../rotate.ts';
 import type { Watched } from '../tally.ts';
 import { type Sample, type Sampled, STAGES } from './etcd-samples.ts';
@@ -15,8 +17,8 @@ export function checkRoll(context: LaneContext, checks: Checks, rotated: Sampled
   const members = 'no etcd loses a member';
   if (answered.members < 2) checks.missed(members, 'the members could not be listed');
   else checks.that(members, lostMembers.length === 0, lostMembers.join(', ') || `${answered.members} lists, none lost`);
-  for (const { name } of planes) checkReboots(context, checks, rotated, name);
-  if (context.reboots === 'needed') {
+  for (const plane of planes) checkReboots(checks, rotated, plane.name, maySpare(context, plane));
+  if (planes.some((plane) => maySpare(context, plane))) {
     const spared = planes.filter(({ name }) => !boots[name] && hasStayedUp(rotated, name));
     checks.figure('spared by --reboots needed', spared.map(({ name }) => name).join(', ') || 'none');
   }
@@ -29,9 +31,12 @@ export function checkOneDown(context: LaneContext, checks: Checks, { silentAtOnc
   checks.that('at most one control plane is unreachable at a time', silentAtOnce <= 1, `${silentAtOnce} at once`);
 }
 
+function maySpare({ reboots }: LaneContext, { talos }: Machine): boolean {
+  return reboots !== 'always' && talosHas(talos, 'etcdRestartsItself');
+}
+
 /** Every requested reboot must show as a new boot ID. Two reboots between two readings look like one. */
-function checkReboots(context: LaneContext, checks: Checks, rotated: Sampled, name: string): void {
-  const isSparing = context.reboots === 'needed';
+function checkReboots(checks: Checks, rotated: Sampled, name: string, isSparing: boolean): void {
   const what = `${name} rebooted only as requested, ${isSparing ? 'at most' : 'two or'} three times`;
   const asked = rotated.trail.filter((line) => line.machine === name && isSent(line, 'reboot'));
   const samples = rotated.samples.filter(({ machine }) => machine === name);

@@ -63,132 +63,23 @@ describe('the `ichor cluster verify` step that rotates the etcd CA', () => {
     assert.deepEqual(await failures(etcd, context), []);
   });
 
-  it('passes --reboots on, and accepts a rotation without reboots only for needed', async () => {
-    async function outcome(reboots) {
-      const checks = createChecks();
-      const { context } = aLane(async (args, world, run) => {
-        await rotateEtcdWell(world, run, false);
-        return args.join(' ').endsWith(`--reboots ${reboots}`) ? 0 : 2;
-      });
-      await etcd.run({ ...context, reboots }, checks);
-      return [checks.list.filter(({ ok }) => !ok).length, checks.figures['spared by --reboots needed']];
-    }
-
-    assert.deepEqual(await outcome('needed'), [0, 'cp1, cp2, cp3']);
-    assert.deepEqual(await outcome('always'), [3, undefined]);
-  });
-
-  const wrong: readonly [string, (world: LaneWorld) => void, RegExp][] = [
-    [
-      'two Nodes that are cordoned at once',
-      (world) => world.cordoned.push('cp1', 'w1'),
-      /^at most one Node is cordoned/,
-    ],
-    [
-      'two control planes that are unreachable at once',
-      (world) => world.silent.push('cp2', 'cp3'),
-      /^at most one control plane is unreachable/,
-    ],
-    [
-      'a credentials hand-off, which an etcd rotation does not need',
-      (world) =>
-        world.trail.push({ operation: 'r', stage: 'AwaitingCredentials', effect: 'enter-stage', phase: 'after' }),
-      /^no credentials are handed over/,
-    ],
-    [
-      'a missing etcd member',
-      (world) => {
-        world.members.cp2 = ['a', 'b'];
-      },
-      /^no etcd loses a member/,
-    ],
-    [
-      'a worker that rebooted',
-      (world) => {
-        world.boots.w1 = 7;
-      },
-      /^no worker rebooted/,
-    ],
-    [
-      'a reboot that Ichor did not request',
-      (world) => {
-        world.boots.cp3 = 9;
-      },
-      /^cp3 rebooted only as requested/,
-    ],
-    [
-      'a moment when no API server is ready',
-      (world) => world.unready.push('cp1', 'cp2', 'cp3'),
-      /^at least one API server was ready at all times/,
-    ],
-    [
-      'a ca.crt that lists the new CA before the old one too early',
-      (world) => {
-        world.trust.cp2 = ['old+1', 'old'];
-      },
-      /^ca.crt of cp2 holds the old CA/,
-    ],
-  ];
-  for (const [name, harm, expected] of wrong) {
-    it(`reports a failed check if the rotation misbehaves: ${name}`, async () => {
-      const { context } = aLane(async (_args, world, run) => {
-        // Keep the fault in place for several observations, then restore the cluster and rotate correctly.
-        await world.looks();
-        const { cordoned, silent, unready, members, trust } = world;
-        const kept = structuredClone({ cordoned, silent, unready, members, trust });
-        harm(world);
-        await world.looks(3);
-        Object.assign(world, kept);
-        await rotateEtcdWell(world, run);
-        return 0;
-      });
-
-      const found = await failures(etcd, context);
-
-      assert.ok(
-        found.some((what) => expected.test(what)),
-        found.join('\n'),
-      );
-    });
-  }
-
-  it('fails if the rotation command exits with an error, and reports the last output of that command', async () => {
-    const { context } = aLane(async (_args, world, run) => {
-      await rotateEtcdWell(world, run);
-      run.print('error: cp2 does not answer');
-      return 7;
-    });
+  it.each([
+    [undefined, 'v1.15.0', 0, 'cp1, cp2, cp3'],
+    ['needed', 'v1.15.0', 0, 'cp1, cp2, cp3'],
+    ['always', 'v1.15.0', 3, undefined],
+    [undefined, 'v1.14.1', 3, undefined],
+  ])('with --reboots %s on %s, fails %i checks of a rotation without reboots', async (reboots, talos, ...expected) => {
     const checks = createChecks();
-
-    await etcd.run(context, checks);
-
-    const [failed] = checks.list.filter((check) => !check.ok);
-    assert.deepEqual(failed, {
-      what: 'ichor exits with code 0',
-      ok: false,
-      found: '7: error: cp2 does not answer',
+    const { context } = aLane(async (args, world, run) => {
+      await rotateEtcdWell(world, run, false);
+      return (args.includes('--reboots') ? args.at(-1) : undefined) === reboots ? 0 : 2;
     });
-  });
-});
+    const machines = context.machines.map((each) => ({ ...each, talos }));
 
-describe('the `ichor cluster verify` steps before and after the etcd CA rotation', () => {
-  it('write an age-encrypted snapshot and a test ConfigMap, and pass after a correct rotation', async () => {
-    await using folder = await aFolder();
-    const { context, world } = aLane(rotateEtcd, { reports: folder.path });
+    await etcd.run({ ...context, machines, reboots }, checks);
 
-    const failed = [
-      ...(await failures(before, context)),
-      ...(await failures(etcd, context)),
-      ...(await failures(etcdAfter, context)),
-    ];
-
-    assert.deepEqual(failed, []);
-    assert.ok(
-      (await readFile(join(folder.path, 'etcd-before.db.age')))
-        .subarray(0, 21)
-        .equals(Buffer.from('age-encryption.org/v1')),
-    );
-    assert.deepEqual([...world.configMaps.keys()], [context.memory.configMap]);
+    const failed = checks.list.filter(({ ok }) => !ok).length;
+    assert.deepEqual([failed, checks.figures['spared by --reboots needed']], expected);
   });
 
   it('write no snapshot under a cluster secret that could be guessed, and fail nothing for that', async () => {

@@ -12,12 +12,14 @@ const LONGHORN = {
   labels: { 'longhorn.io/component': 'instance-manager' },
 };
 const PINNED = { spec: { nodeSelector: { host: 'cp1' } } };
+const PLANES = ['cp1', 'cp2', 'cp3'];
+
 /** It allows no eviction of the first pod. */
 const STRICT = budgetFor({ name: 'db', index: '0' }, 1, 1);
 const db = (layout, options) => replicasOf('db', layout, options);
 
 /** What a plan says about these objects without `--verbose`. */
-async function warned(parts, spec = {}, nodes = Infinity, spared = []) {
+async function warned(parts, spec = {}, nodes = Infinity) {
   const { operation, machines, ...rest } = anObservation({});
   const observation = {
     ...rest,
@@ -27,8 +29,7 @@ async function warned(parts, spec = {}, nodes = Infinity, spared = []) {
   const { notes: all } = await drainWarnings(
     { session: { anyKube: (_, work) => work(clientOf(...parts)) } },
     observation,
-    false,
-    spared,
+    PLANES.slice(0, nodes),
   );
   return all
     .filter(({ rank }) => rank !== 'background')
@@ -125,11 +126,6 @@ it('a rotation plan says that a drain waits for the operator that owns a budget'
   expect(await warned([db('R1'), { poddisruptionbudgets: [owned] }])).toMatch(/^The drain waits for an operator/);
 });
 
-it('a rotation plan announces no downtime on a node that is not expected to reboot', async () => {
-  const text = await warned([db('R1'), replicasOf('dns', 'R2')], {}, Infinity, ['cp1']);
-  expect(text).toBe('Down while they start on another node: default/dns.');
-});
-
 it('a rotation plan announces no block for a skipped workload, but its outage', async () => {
   const spec = { skipWorkloads: ['default/db'] };
   expect(await warned([db('R1'), STRICT], spec)).toMatch(/^These PodDisruptionBudgets .* stop with the node/);
@@ -154,7 +150,9 @@ it('the estimate counts the batches of single replicas, the turns of others, and
   const perRound = async (...parts) => {
     const session = { anyKube: (_, work) => work(clientOf(...parts)) };
     // Each of the three reboots first waits for the controllers.
-    return Math.round((3 * ((await drainWarnings({ session }, { ...rest, machines })).drainMs - 5_000)) / 1_000);
+    return Math.round(
+      (3 * ((await drainWarnings({ session }, { ...rest, machines }, PLANES)).drainMs - 5_000)) / 1_000,
+    );
   };
   const spec = { containers: [{ readinessProbe: { initialDelaySeconds: 25 } }] };
   const singles = (count) => Array.from({ length: count }, (_, index) => replicasOf(`app${index}`, 'R1', { spec }));
@@ -191,5 +189,4 @@ it.each([
 ])('a rotation plan warns that there may be no room for %s', async (_what, parts, warning) => {
   expect(await warned(parts)).toMatch(warning);
   expect(await warned(parts, { drain: 'Never' })).not.toContain('room');
-  expect(await warned(parts, {}, Infinity, ['cp1', 'cp2', 'cp3'])).not.toContain('room');
 });

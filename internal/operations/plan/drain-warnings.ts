@@ -44,26 +44,11 @@ interface Stakes {
 /**
  * Warns about the nodes that will reboot: their storage, workloads that would not come back, pods and data that a drain
  * would destroy, and PodDisruptionBudgets that would block it. `drainMs` is what the workloads add to each reboot.
- * It announces no downtime on the `spared` nodes, which are not expected to reboot.
  */
-export function drainWarnings(
-  cluster: Reader,
-  observation: Observation,
-  rebootsWorkers = false,
-  spared: readonly string[] = [],
-): Promise<DrainWarnings> {
-  const nodes = observation.machines.flatMap(({ name, role }) =>
-    rebootsWorkers || role === 'controlplane' ? name : [],
-  );
-  return drainWarningsOf(cluster, observation, nodes, spared);
-}
-
-/** As {@link drainWarnings}, for the reboots of these nodes. */
-export async function drainWarningsOf(
+export async function drainWarnings(
   { session, store }: Reader,
   observation: Observation,
   nodes: readonly string[],
-  spared: readonly string[] = [],
 ): Promise<DrainWarnings> {
   const { machines, operation, now } = observation;
   const planes = machines.filter(({ role }) => role === 'controlplane');
@@ -104,7 +89,7 @@ export async function drainWarningsOf(
     ...erasureNotes(losses, risks),
     ...(drainsNodes(observation) ? [...evictionNotes(stakes), ...stopNotes(observation, stakes)] : []),
     ...storageNotes(observation, risks, systems),
-    ...outageNotes(observation, stakes, spared),
+    ...outageNotes(observation, stakes),
   ];
   const leadersMs = drainsNodes(observation) && !isUrgent(operation) ? USUAL_LEADERS_MS : 0;
   const drainMs = machines.length > 1 ? Math.round(movesMs(operation, atStake) / nodes.length) : 0;
@@ -120,7 +105,7 @@ function isStartingAlone({ state, replicas }: DrainedPod): boolean {
   return state === 'starting' && replicas?.ready === 0 && replicas.here.length === replicas.size;
 }
 
-function outageNotes(observation: Observation, { pods, blocking }: Stakes, spared: readonly string[]): Note[] {
+function outageNotes(observation: Observation, { pods, blocking }: Stakes): Note[] {
   const { machines, operation } = observation;
   const isAwaited = ({ owner }: DrainedPod): boolean => machines.length > 1 && !isExpendable(operation, owner);
   const isGuarded = (pod: DrainedPod): boolean => isAwaited(pod) && operation.spec.drain !== 'Never';
@@ -132,9 +117,8 @@ function outageNotes(observation: Observation, { pods, blocking }: Stakes, spare
       return cost === 'degraded' && !blocking.degraded.includes(pod) ? 'majority' : cost;
     },
   );
-  const reboots = ({ node }: DrainedPod): boolean => !spared.includes(node);
   const lacking = pods.filter((pod) => pod.lacksRoom && pod.replicas && wayOf(operation, pod) === 'moves');
-  const expected = (outage ?? []).filter((pod) => reboots(pod) && !lacking.includes(pod));
+  const expected = (outage ?? []).filter((pod) => !lacking.includes(pod));
   const { moving, waiting } = Object.groupBy(expected, (pod) =>
     wayOf(operation, pod) === 'moves' ? 'moving' : 'waiting',
   );
@@ -150,7 +134,7 @@ function outageNotes(observation: Observation, { pods, blocking }: Stakes, spare
         ),
       majority && `These workloads have no majority while a node reboots: ${readyText(majority)}.`,
     ),
-    ...roomWarning(lacking.filter(reboots)),
+    ...roomWarning(lacking),
     ...notes(
       'check',
       sealed.length > 0 &&

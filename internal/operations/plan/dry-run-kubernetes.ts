@@ -42,6 +42,8 @@ export interface KubeDryRunOptions {
     CaPlan,
     'skipsDrain' | 'publishesRootCaBundle'
   >;
+  /** The control planes that are not expected to reboot. */
+  readonly spared?: readonly string[] | undefined;
   readonly operation: TalosOperation;
   /** The timestamp to use in a rollout restart request, in ms since the epoch. */
   readonly now: number;
@@ -63,10 +65,11 @@ async function checkAll(
   planes: readonly ListedMachine[],
   options: KubeDryRunOptions,
 ): Promise<KubeDryRunResult[]> {
-  const { request, plan, now } = options;
+  const { request, plan, spared = [], now } = options;
   const targets = descriptorsOf(request.targets);
   const results: KubeDryRunResult[] = [];
-  for (const { name, node } of mayReboot(targets) && !plan.skipsDrain ? planes : []) {
+  const drained = mayReboot(targets) && !plan.skipsDrain ? planes.filter(({ name }) => !spared.includes(name)) : [];
+  for (const { name, node } of drained) {
     const object = node?.name ?? name;
     results.push({ change: 'cordon', object, ...(await answered(() => cordon(client, object))) });
     results.push({ change: 'drain', object, ...(await answered(() => drain(client, object, options))) });

@@ -14,7 +14,8 @@ import { changesSigner } from '../../rotation/keys/targets.ts';
 import { withoutSetAside } from '../../rotation/membership/participation.ts';
 import { noteText } from '../../rotation/notes.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { keyContextOf } from '../../rotation/tracks.ts';
+import { rebootedNodes } from '../../rotation/reboot/losses.ts';
+import { contextOf, keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { checkKubernetes, type KubeDryRunResult, kubeDryRunText } from './dry-run-kubernetes.ts';
@@ -70,16 +71,16 @@ export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promi
     const secrets = testSecretsOf('dry-run');
     await onOwnServer(cluster.view.session, node, (client) => secrets.create(withDryRun(client), secrets.fixture));
   }
+  const rebooted = rebootedNodes(contextOf(observation));
   const kubernetes = await checkKubernetes({
     view: cluster.view,
     request: { targets: value.targets.filter(isCaTarget), restartWorkloads: restartPolicyOf(spec) },
     plan: { ...value.ca, podsToRestart: workloads },
+    spared: value.ca?.stages.flatMap(({ mayBeSpared = [] }) => mayBeSpared).filter((name) => !rebooted.includes(name)),
     operation: observation.operation,
     now: cluster.clock.now(),
   });
-  // A node that is not expected to reboot is neither cordoned nor drained.
-  const reached = kubernetes.filter(({ change }) => value.reboots.atLeast > 0 || !['cordon', 'drain'].includes(change));
-  const blocks = [...predicted, ...reached.filter((each) => each.blocks).map(kubeDryRunText)];
+  const blocks = [...predicted, ...kubernetes.filter((each) => each.blocks).map(kubeDryRunText)];
   return { configs, kubernetes, hasStarted, blocks };
 }
 

@@ -18,11 +18,11 @@ import { plannedReread } from '../../rotation/ca/plan-reread.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { plannedTokenWait } from '../../rotation/keys/plan-tokens.ts';
 import { newerTalosWarnings } from '../../rotation/newer-talos/warnings.ts';
-import { blocking, ifRebooted, notes, ranked } from '../../rotation/notes.ts';
+import { blocking, notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { copyNotes, type SecretCopies } from '../../rotation/owner-steps/copies.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
-import { rebootedNodes } from '../../rotation/reboot/losses.ts';
+import { nodesAtRisk, rebootedNodes } from '../../rotation/reboot/losses.ts';
 import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
 import { sourceNotes } from '../../rotation/source/plan.ts';
 import { contextOf, keyContextOf } from '../../rotation/tracks.ts';
@@ -240,6 +240,7 @@ async function findingsFor(
     search?.finish(),
     preview && previewClients({ view, clock }, observation, { ...preview, targets: plan.targets, earlier }),
   ]);
+  const context = contextOf(observation, settings);
   const keys = plan.keys && keyContextOf(observation, settings);
   const tokens = keys?.observation.tokens;
   const listed = [
@@ -249,14 +250,7 @@ async function findingsFor(
   const stale = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
   const { workloads: surveyed, notes: restarts } =
     listed.length > 0
-      ? await planWorkloads(
-          view,
-          observation,
-          plan.targets,
-          stale,
-          dependents.groups,
-          rebootedNodes(contextOf(observation, settings)).possible,
-        )
+      ? await planWorkloads(view, observation, plan.targets, stale, dependents.groups, nodesAtRisk(context))
       : { workloads: [], notes: [] };
   const { workloads, notes: holds } = plannedHold(operation, plan.ca?.publishesRootCaBundle === true, surveyed);
   const rounds = plannedRestarts(operation.spec, settings, plan, workloads);
@@ -265,9 +259,9 @@ async function findingsFor(
 
   // Detect machines that may boot slowly. A hidden STATE partition means Talos is on a disk, not in a container.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
-  const reboots = plan.reboots.atMost > 0;
+  const reboots = plan.reboots.atLeast > 0;
   const drains = reboots
-    ? await drainWarnings({ session: view.session, store }, observation, plan.rebootsWorkers, sparedNodes(plan))
+    ? await drainWarnings({ session: view.session, store }, observation, rebootedNodes(context))
     : undefined;
   const { bundle } = await store.readState();
   const lastBackupAt = (await readBackups(store)).at(-1)?.takenAt ?? null;
@@ -288,7 +282,7 @@ async function findingsFor(
     ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...storageWarnings),
-    ...(drains?.notes ?? []).map((note) => (plan.reboots.atLeast > 0 ? note : ifRebooted(note))),
+    ...(drains?.notes ?? []),
     ...restarts,
     ...holds,
     ...(tokenWait?.notes ?? []),
@@ -312,11 +306,6 @@ async function findingsFor(
     podsToRestart: dependents.pods ?? [],
     workloads,
   };
-}
-
-/** The control planes that are not expected to reboot. A reboot for a join secret spares none. */
-function sparedNodes({ ca, reboots }: Plan): string[] {
-  return reboots.atLeast === ca?.reboots.atLeast ? ca.stages.flatMap(({ mayBeSpared = [] }) => mayBeSpared) : [];
 }
 
 async function observeForPlan(facts: Facts, request: RotationRequest): Promise<Observation> {

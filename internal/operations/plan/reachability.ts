@@ -58,22 +58,17 @@ async function closedPorts(
   view: ClusterView,
   machines: Machines,
   targets: readonly CaTarget[],
-  { unreachableEndpoints, reboots }: OperationSpec,
+  { unreachableEndpoints }: OperationSpec,
 ): Promise<Draft[]> {
   const found = await view.unreachableEndpoints(machines.map(locate), targets);
   if (found.length === 0) return [];
   const places = found.map(({ where }) => where);
   const closed = `This host cannot reach ${someNames(places, NAMED)}.`;
-  const unspared =
-    reboots === 'Needed' && found.some(({ port }) => port === 2379)
-      ? ' A control plane whose port 2379 is closed cannot be spared its reboots.'
-      : '';
-  if (unreachableEndpoints !== 'Hold')
-    return [`${closed} These are verified indirectly, from what each node reports.${unspared}`];
+  if (unreachableEndpoints !== 'Hold') return [`${closed} These are verified indirectly, from what each node reports.`];
   const isEtcdHidden = found.some(({ port }) => port === 2379 || port === 2380);
   return [
     blocking(
-      `${closed} With --unreachable-endpoints hold, the rotation blocks in Finalizing until these ports are open.${unspared}`,
+      `${closed} With --unreachable-endpoints hold, the rotation blocks in Finalizing until these ports are open.`,
     ),
     ...(isEtcdHidden
       ? ['Without a direct check of etcd, each control plane reboots three times instead of twice.']

@@ -1,6 +1,6 @@
 import { createIdentities } from '../../engine/index.ts';
 import { createClusterView } from '../cluster-view.ts';
-import { drainWarningsOf } from '../plan/drain-warnings.ts';
+import { drainWarnings } from '../plan/drain-warnings.ts';
 import type { ApplyPlan, RepairPorts } from './plan-repair.ts';
 
 /** What would block the reboots of a repair once it has started. Changes nothing. */
@@ -13,7 +13,7 @@ export async function repairBlocks(ports: RepairPorts, plan: ApplyPlan): Promise
   if (next === undefined || blocked || spec.repair?.skipReboots || nodes.size === 0) return [];
   using view = createClusterView(ports);
   view.session.use(await createIdentities(ports.clock).talos(await ports.store.readState(), false));
-  const { notes } = await drainWarningsOf({ session: view.session, store: ports.store }, observation, [...nodes]);
+  const { notes } = await drainWarnings({ session: view.session, store: ports.store }, observation, [...nodes]);
   // Their hints name flags of the rotate commands.
   return notes.filter(({ blocks }) => blocks).map(({ text }) => text);
 }

@@ -15,7 +15,7 @@ import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Context } from '../../rotation/context.ts';
 import { isExcluded } from '../../rotation/membership/participation.ts';
 import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
-import { rebootNeed } from '../../rotation/reboot/need.ts';
+import { mayRebootIn } from '../../rotation/reboot/need.ts';
 import { hasCause } from '../../rotation/report-text.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { operationStanding } from './progress.ts';
@@ -147,7 +147,7 @@ function rolloutCells({ status }: TalosOperation, nodes: readonly TableNode[]): 
   for (const { name, role, seen } of nodes) {
     if (seen === 'verified' && cells.has(name)) cells.set(name, 'done');
     if ((seen === 'behind' || first.includes(name)) && cells.get(name) === 'done') cells.set(name, 'pending');
-    if (rebootNeed({ cas }, { role }, stage) !== 'none' && cells.has(name))
+    if (mayRebootIn(cas, role, stage) && cells.has(name))
       cells.set(name, etcdRestarted.includes(name) ? 'done' : 'applied');
   }
   if (etcdDraining !== undefined) cells.set(etcdDraining, 'draining');

@@ -81,7 +81,7 @@ export async function planWorkloads(
     return {
       workloads,
       notes: [
-        ...notes('risk', reporterWarning(operation, workloads)),
+        ...notes('risk', rebooted.length > 0 && reporterWarning(operation, workloads)),
         ...restartNotes(spec, changesRootCa, workloads, rebooted),
         ...notes('check', unread),
       ],

@@ -1,29 +1,23 @@
 import { SAFE_TO_EVICT } from '../../../pkg/kube/workloads/empty-dirs.ts';
-import { annotatePod, podsOnNodes } from '../../../pkg/kube/workloads/pods.ts';
-import { viaAny } from '../../engine/observe/kubernetes.ts';
-import { readLosses } from '../../engine/workloads/reboot-losses.ts';
+import { annotatePod } from '../../../pkg/kube/workloads/pods.ts';
+import { readUnacceptedLosses } from '../../engine/workloads/reboot-losses.ts';
 import type { Settings } from '../../rotation/context.ts';
 import type { Observation, Reading } from '../../rotation/observation.ts';
-import { asksBeforeReboots, type Loss, lossesText, rebootedNodes } from '../../rotation/reboot/losses.ts';
+import { type Loss, lossesText, protectsData, rebootedNodes } from '../../rotation/reboot/losses.ts';
 import { contextOf } from '../../rotation/tracks.ts';
-import { isSkippedBy } from '../../rotation/workloads/names.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 type View = Pick<ClusterView, 'session'>;
 
 /** What the certain reboots of a new rotation would erase, although its owner has not given it up. */
-export async function unacceptedLosses(
+export function unacceptedLosses(
   { session }: View,
   observation: Observation,
   settings?: Settings,
 ): Promise<Reading<Loss[]>> {
-  const { operation, machines, now } = observation;
-  const nodes = asksBeforeReboots(operation) ? rebootedNodes(contextOf(observation, settings)).certain : [];
-  if (nodes.length === 0) return { known: true, value: [] };
-  return viaAny({ session, ask: planesOf(observation) }, async (client) => {
-    const losses = await readLosses(session, client, await podsOnNodes(client, nodes), { machines, now });
-    return losses.filter(({ owner, isGivenUp }) => !isGivenUp && !isSkippedBy(operation.spec.skipWorkloads, owner));
-  });
+  const { operation } = observation;
+  const asks = operation.status.stage === 'Pending' && protectsData(operation);
+  return readUnacceptedLosses(session, observation, asks ? rebootedNodes(contextOf(observation, settings)) : []);
 }
 
 /** Gives those up on the owner's behalf, and names them. Only for a cluster that its owner has offered for tests. */

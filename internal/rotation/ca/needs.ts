@@ -22,9 +22,11 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const hasJoin = tracksOf(operation.spec).includes('join');
   const isRollingBack = operation.metadata.deletionTimestamp !== undefined && stage !== 'Pending' && stage !== 'Done';
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
+  const maySpare = mayReboot(targets) && operation.spec.reboots !== 'Always';
   return {
     etcdServed: isAsked('etcdServed'),
-    ...(mayReboot(targets) && operation.spec.reboots === 'Needed' && { etcdLoaded: unspared(operation) }),
+    ...(maySpare && { etcdLoaded: unspared(operation) }),
+    ...(maySpare && stage === 'Pending' && { etcdPorts: true }),
     rebootRisks: stage !== 'Done' && mayReboot(targets),
     authentication: isAsked('authentication') || (isRollingBack && targets.some(({ published }) => published)),
     rootCa: isAsked('rootCa'),
@@ -44,8 +46,9 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
 function unspared({ status }: Observation['operation']): string[] {
   const config = configStageOf(status.stage);
   if (config === 'Before' || config === 'Issuing') return [];
-  return status.caRotation.applied
+  const { applied, etcdRestarted, certainReboots = [] } = status.caRotation;
+  return applied
     .filter((each) => configStageOf(each.stage) === config && !each.spared && !each.rebooted)
     .map(({ machine }) => machine)
-    .filter((name) => !status.caRotation.etcdRestarted.includes(name));
+    .filter((name) => !etcdRestarted.includes(name) && !certainReboots.includes(name));
 }

@@ -26,9 +26,8 @@ export function certainReboots(context: Context, stage: CaStage): string[] {
 }
 
 /** A stage's reboots as every plan words them. Their order is decided at the time, so it names only the last. */
-export function rebootsText({ reboots, rebootsSkippable, mayBeSpared }: PlanStage): string {
+export function rebootsText({ reboots, rebootsSkippable }: PlanStage): string {
   const text = `reboot one at a time: ${reboots.join(', ')}${reboots.length > 1 ? '; the etcd leader last' : ''}`;
-  if (mayBeSpared !== undefined) return `${text} (skipped for ${mayBeSpared.join(', ')} if Talos has restarted etcd)`;
   return rebootsSkippable ? `${text} (skipped for a node that already serves the new certificate)` : text;
 }
 

@@ -1,8 +1,6 @@
 import { type RestartPolicy, restartPolicyOf } from '../../../api/v1alpha1/index.ts';
 import { anyTarget, type Context } from '../context.ts';
-import { drainsNodes } from '../drain/policy.ts';
 import { type Draft, type Note, notes, type Rank } from '../notes.ts';
-import { mayReboot } from '../reboot/need.ts';
 
 const RESTARTS: Readonly<Record<RestartPolicy, readonly [Rank, string]>> = {
   System: [
@@ -29,21 +27,13 @@ const WITH_BUNDLE: Draft = [
 const WITHOUT_BUNDLE =
   'In Issuing, every pod loses API access until it reads the new ca.crt: up to seven minutes if it reloads the file as client-go 1.36 does, otherwise until it restarts. Restarts begin as soon as the control planes issue from the new CA, after the point of no return.';
 
-const WITHOUT_DRAIN: Draft = [
-  'Control planes reboot without a cordon or drain, so their pods stop regardless of disruption budgets.',
-  'Use --drain always to drain them.',
-];
-
 /** What the rotation does to pods. */
 export function podNotes(context: Context): Note[] {
   const { observation } = context;
   const changesRootCa = anyTarget(context, (target) => target.needs.Pending?.includes('rootCaBundle') === true);
-  return [
-    ...(changesRootCa
-      ? [...bundleNotes(context), ...notes(...RESTARTS[restartPolicyOf(observation.operation.spec)])]
-      : []),
-    ...notes('check', mayReboot(context.targets) && !drainsNodes(observation) && WITHOUT_DRAIN),
-  ];
+  return changesRootCa
+    ? [...bundleNotes(context), ...notes(...RESTARTS[restartPolicyOf(observation.operation.spec)])]
+    : [];
 }
 
 function bundleNotes({ observation }: Context): Note[] {

@@ -1,12 +1,12 @@
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
 import { drainsNodes } from '../drain/policy.ts';
-import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
-import { mayReboot, reportsEtcdCas } from '../reboot/need.ts';
+import { mayReboot } from '../reboot/need.ts';
 import { nodeNotes } from './plan-nodes.ts';
 import { certainReboots, restartsApiServer } from './plan-order.ts';
 import { podNotes } from './plan-pods.ts';
+import { rebootNotes } from './plan-reboots.ts';
 import { short, type TargetDescriptor } from './targets/descriptor.ts';
 
 /** What a plan says about the CAs. */
@@ -36,28 +36,6 @@ function lockoutNotes({ targets }: Context): Note[] {
   ];
 }
 
-/** What `--reboots needed` does, or would do, on this cluster. */
-function rebootNotes(context: Context): Note[] {
-  if (!mayReboot(context.targets)) return [];
-  const planes = controlPlanes(context);
-  const able = planes.filter(reportsEtcdCas);
-  const names = (nodes: typeof planes): string => someNames(nodes.map(({ name }) => name));
-  const restarts = `Talos restarts etcd itself on ${names(able)}`;
-  const untested = 'That is untested on a real Talos 1.15.';
-  if (context.observation.operation.spec.reboots !== 'Needed')
-    return notes(
-      'check',
-      able.length > 0 && [`${restarts}, so the reboots can be skipped. ${untested}`, 'Use --reboots needed.'],
-    );
-  const others = planes.filter((each) => !able.includes(each));
-  return notes(
-    'check',
-    able.length > 0 && `${restarts}. Such a node reboots only if Ichor cannot verify the restart. ${untested}`,
-    others.length > 0 &&
-      `These control planes still reboot, because their Talos does not restart etcd: ${names(others)}.`,
-  );
-}
-
 function idleHook(context: Context): string[] {
   const { evacuationHook } = context.observation.operation.spec;
   if (evacuationHook === undefined || mayReboot(context.targets)) return [];
@@ -74,7 +52,7 @@ function singleControlPlane(context: Context): string[] {
   }
   if (!restartsApiServer(context, machine, 'Accepting')) return [];
   return [
-    `${machine.name} is the only control plane: the Kubernetes API is unavailable while its kube-apiserver restarts.`,
+    `${machine.name} is the only control plane: the Kubernetes API is unavailable while ${mayReboot(context.targets) ? 'its etcd or' : 'its'} kube-apiserver restarts.`,
   ];
 }
 

@@ -20,7 +20,7 @@ import { costsOf, countOf, timeOf, workOf } from '../estimate.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } from '../gates/index.ts';
 import { noteText } from '../notes.ts';
 import type { Observation } from '../observation.ts';
-import { rebootNeedOf } from '../reboot/need.ts';
+import { mayReboot } from '../reboot/need.ts';
 import { stageSummary } from '../summaries.ts';
 import { contextOf } from '../tracks.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage } from './plan-durations.ts';
@@ -48,7 +48,7 @@ export interface PlanStage {
   readonly reboots: readonly string[];
   /** Whether each of the reboots in `reboots` is skipped if a probe shows that it is not needed. */
   readonly rebootsSkippable: boolean;
-  /** Those in `reboots` that are spared if Talos is verified to have restarted their etcd. */
+  /** The other control planes. They reboot only if Ichor cannot verify that Talos has given etcd the new CAs. */
   readonly mayBeSpared?: readonly string[];
   /**
    * The steps around each reboot, in order, if an evacuation hook is set. NODE is a placeholder for the Node's name.
@@ -94,7 +94,8 @@ export function planOf(
   const durations = durationsOf(measured);
   const stages = plannedStages(context).map((name) => planStage(context, name, durations));
   const work = stages.map(({ name }) => workOf(context, name));
-  const reboots = { atLeast: countOf(work, 'reboot'), atMost: stages.flatMap((stage) => stage.reboots).length };
+  const possible = stages.flatMap(({ reboots, mayBeSpared = [] }) => [...reboots, ...mayBeSpared]);
+  const reboots = { atLeast: countOf(work, 'reboot'), atMost: possible.length };
   const blocker = context.stage === 'Pending' ? firstOf(gatesOfStart(context), context) : undefined;
   return {
     targets: context.targets.map(({ name, title }) => ({ name, title })),
@@ -102,14 +103,14 @@ export function planOf(
     workers: workers(context).map((machine) => machine.name),
     stages,
     reboots,
-    ...(reboots.atMost > 0 && !drainsNodes(observation) && { skipsDrain: true }),
+    ...(reboots.atLeast > 0 && !drainsNodes(observation) && { skipsDrain: true }),
     ...(bundleInUse(observation) !== undefined && { publishesRootCaBundle: true }),
     unavailable: outagesOf(context, { restarts: countOf(work, 'caRestart'), reboots: reboots.atLeast }, durations),
     warnings: caNotes(context).map(noteText),
     checks: {
       start: gatesOfStart(context).map(textOf),
       change: BEFORE_CHANGE.map(textOf),
-      reboot: reboots.atMost > 0 ? BEFORE_REBOOT.map(textOf) : [],
+      reboot: reboots.atLeast > 0 ? BEFORE_REBOOT.map(textOf) : [],
       stage: STAGE_PROVED.map(textOf),
     },
     pointOfNoReturn: pointOfNoReturn(context),
@@ -120,9 +121,11 @@ export function planOf(
 
 function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: Durations): PlanStage {
   const { toldFirst, told } = orderOf(context, name);
-  const reboots = controlPlanes(context).filter((each) => isPass(name) && rebootNeedOf(context, each, name) !== 'none');
-  const certain = certainReboots(context, name);
-  const mayBeSpared = reboots.map((machine) => machine.name).filter((each) => !certain.includes(each));
+  const planes = isPass(name) && mayReboot(context.targets) ? controlPlanes(context).map((each) => each.name) : [];
+  const certain = certainReboots(context, 'Accepting');
+  const { reboots = [], mayBeSpared } = Object.groupBy(planes, (each) =>
+    certain.includes(each) ? 'reboots' : 'mayBeSpared',
+  );
   return {
     name,
     summary: stageSummary(context.observation.operation.spec, name),
@@ -132,9 +135,9 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
     ...(told.length > 0 && context.targets.some((target) => target.needs[name]?.includes('controllerManager'))
       ? { last: 'the kube-controller-manager leader' }
       : {}),
-    reboots: reboots.map((machine) => machine.name),
-    rebootsSkippable: name === 'Issuing' || (reboots.length > 0 && certain.length === 0),
-    ...(name !== 'Issuing' && mayBeSpared.length > 0 && { mayBeSpared }),
+    reboots,
+    rebootsSkippable: name === 'Issuing',
+    ...(mayBeSpared && { mayBeSpared }),
     ...(reboots.length === 0 ? {} : aroundReboot(context)),
     waits: waitsOf(context, name).map((wait) => wait.text),
     ...(name === 'AwaitingCredentials' ? {} : { aboutMs: timeOf([workOf(context, name)], costsOf(durations)) }),

@@ -1,14 +1,17 @@
 import type { Context } from '../context.ts';
 import { firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { rebootedNodes } from '../reboot/losses.ts';
 
 /**
  * Checks that the next node to reboot can come back, on the same Talos version. Before the start, it checks every
- * control plane. The risks are only read for operations that reboot.
+ * control plane that is certain to reboot. The risks are only read for operations that reboot.
  */
-export function safeToReboot({ observation, rebooted }: Context): Blocker | undefined {
+export function safeToReboot(context: Context): Blocker | undefined {
+  const { observation, rebooted } = context;
+  const nodes = rebooted ? [rebooted] : rebootedNodes(context);
   return firstAnswer(observation.machines, ({ name, rebootRisks }) => {
-    if (rebootRisks === undefined || name !== (rebooted ?? name)) return undefined;
+    if (rebootRisks === undefined || !nodes.includes(name)) return undefined;
     if (!rebootRisks.known)
       return {
         reason: 'MachineUnknown',

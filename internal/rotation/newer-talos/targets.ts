@@ -20,6 +20,3 @@ export const ON_CONTROL_PLANES: readonly Target[] = [
   'etcd-encryption',
   'service-account',
 ];
-
-/** The target for which Talos may restart etcd by itself. */
-export const RESTARTS_ETCD: Target = 'etcd';

@@ -5,16 +5,12 @@ import { newerTalosWarnings } from './warnings.ts';
 const warningsFor = (node, version, targets) =>
   newerTalosWarnings(anObservation({ targets, except: { [node]: { talos: { version } } } }));
 
-it.each(['1.9.5', '1.14.9'])('the plan has no untested-version warning for the supported Talos %s', (version) => {
-  expect(warningsFor('cp1', version, ['talos', 'etcd'])).toEqual([]);
-});
-
-it('the plan warns that Talos 1.15 is tested only in simulation, and may restart etcd', () => {
-  expect(warningsFor('cp1', '1.15.0-beta.1', ['etcd'])).toEqual([
-    expect.stringMatching(/only in the simulator.*cp1 \(1\.15\.0-beta\.1\)/),
-    expect.stringContaining('may restart etcd'),
-  ]);
-});
+it.each(['1.9.5', '1.14.9', '1.15.0'])(
+  'the plan has no untested-version warning for the supported Talos %s',
+  (version) => {
+    expect(warningsFor('cp1', version, ['talos', 'etcd'])).toEqual([]);
+  },
+);
 
 it.each(['1.16.0-alpha.0', '2.0.0', 'dirty'])(
   'on an unknown Talos version (%s), the plan warns which targets are rotated on untested assumptions',

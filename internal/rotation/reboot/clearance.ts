@@ -5,6 +5,7 @@ import { workloadsSurvive } from '../drain/obstacles.ts';
 import type { MachineObservation } from '../observation.ts';
 import { lapsesPassed, onlyNodeRecovered, workloadsReturned } from './readiness.ts';
 import { storageRecovered } from './storage.ts';
+import { nothingIsErased } from './unasked.ts';
 
 /** Whether the status names this boot of the node as the next to end. */
 export function rebootsNext({ nextReboot }: CaRotationStatus, { name, talos }: MachineObservation): boolean {
@@ -21,6 +22,7 @@ export function clearance(context: Context, machine: KnownMachine): Decision | u
   if (observation.reboot === undefined || status.etcdDraining !== undefined) return undefined;
   if (status.nextReboot !== undefined && rebootsNext(status, machine))
     return (
+      nothingIsErased(context, machine) ??
       storageRecovered(context, status.nextReboot) ??
       workloadsReturned(context) ??
       onlyNodeRecovered(context) ??

@@ -23,7 +23,7 @@ const LOADED = {
 };
 
 /** Talos has restarted etcd on every control plane, and none has rebooted. `cp1` holds what differs on that node. */
-function restarted({ stage = 'Dropping', reboots = 'Needed', spared = ['cp2', 'cp3'], ...cp1 } = {}) {
+function restarted({ stage = 'Dropping', reboots, spared = ['cp2', 'cp3'], ...cp1 } = {}) {
   const applied = PLANES.map((name) =>
     wasTold(name, stage, { bootID: 'boot-1', spared: spared.includes(name), ...(name === 'cp1' && cp1.applied) }),
   );
@@ -42,7 +42,7 @@ function restarted({ stage = 'Dropping', reboots = 'Needed', spared = ['cp2', 'c
 const CORDONS_CP1 = { effect: { kind: 'cordon', machine: 'cp1' } };
 const FIREWALLED = { known: false, why: 'unreachable', message: 'port 2379 is closed' };
 
-describe('with --reboots needed, a control plane', () => {
+describe('by default, a control plane', () => {
   it.each([
     ['Accepting', undefined],
     ['Dropping', 'refused'],
@@ -65,9 +65,10 @@ describe('with --reboots needed, a control plane', () => {
     ['etcd refuses the new CA', { loaded: { newCa: 'refused' } }],
     ['etcd accepts the old CA', { loaded: { oldCa: 'accepted' } }],
     ['the old CA was not tried', { loaded: { oldCa: undefined } }],
+    ['pods have Talos API access', { talos: { podsHaveTalosAccess: true } }],
     ['its port is closed', { reading: FIREWALLED }],
     ['it came back two stages behind', { applied: { leftBehind: true } }],
-    ['the owner goes back to always', { reboots: 'Always', spared: PLANES }],
+    ['the owner changes to always', { reboots: 'Always', spared: PLANES }],
   ])('reboots if %s', (_name, options) => {
     expect(decide(restarted(options))).toMatchObject(CORDONS_CP1);
   });
@@ -106,11 +107,19 @@ describe('with --reboots needed, a control plane', () => {
 });
 
 describe('the plan on nodes that report fingerprints of the etcd CAs', () => {
-  it('mentions --reboots needed, and that it is untested', () => {
+  it('has no reboot, and one line about the fallback', () => {
+    const { reboots, stages, checks, warnings } = planOf(restarted({ stage: 'Pending', spared: [] }));
+
+    expect(reboots).toEqual({ atLeast: 0, atMost: 9 });
+    expect([...stages.flatMap((each) => each.reboots), ...checks.reboot]).toEqual([]);
+    expect(warnings.filter((each) => /reboot|drain/i.test(each))).toEqual([expect.stringContaining('but asks first')]);
+  });
+
+  it('says that the reboots of --reboots always are not needed', () => {
     const { reboots, warnings } = planOf(restarted({ stage: 'Pending', reboots: 'Always', spared: [] }));
 
     expect(reboots).toEqual({ atLeast: 6, atMost: 9 });
-    expect(warnings.join()).toMatch(/untested on a real Talos 1\.15\. Use --reboots needed/);
+    expect(warnings.join()).toContain('reboot as requested, although Talos restarts their etcd itself');
   });
 
   it('counts the reboots of a node that has not been upgraded', () => {
@@ -119,7 +128,7 @@ describe('the plan on nodes that report fingerprints of the etcd CAs', () => {
     );
 
     expect(reboots).toEqual({ atLeast: 2, atMost: 9 });
-    expect(stages[1]).toMatchObject({ reboots: PLANES, rebootsSkippable: false, mayBeSpared: ['cp2', 'cp3'] });
+    expect(stages[1]).toMatchObject({ reboots: ['cp1'], rebootsSkippable: false, mayBeSpared: ['cp2', 'cp3'] });
     expect(warnings.join()).toContain('still reboot, because their Talos does not restart etcd: cp1.');
   });
 });

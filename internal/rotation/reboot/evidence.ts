@@ -13,7 +13,7 @@ import { sinceLastChange } from '../hold.ts';
 import { configStageOf, type MachineObservation } from '../observation.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { isServing } from '../restart.ts';
-import { rebootNeedOf } from './need.ts';
+import { certaintyOf, rebootNeedOf } from './need.ts';
 
 // The evidence that spares a control plane its reboot. Missing evidence means a reboot.
 
@@ -79,10 +79,13 @@ function spareRestarted(context: Context, planes: readonly KnownMachine[]): Deci
   return waitFor({ reason: 'RollingControlPlanes', message, machines: [late.name] });
 }
 
-/** For an operation that asked for fewer reboots, a clause that says why this one happens. */
+/** For a reboot that evidence could have spared, a clause that says why it happens. */
 export function whyNotSpared(context: Context, machine: KnownMachine): string {
-  if (context.observation.operation.spec.reboots !== 'Needed' || isIssuing(context)) return '';
-  return ` (${missingEvidence(context, machine) ?? 'it came back two stages behind'})`;
+  if (certaintyOf(context, machine) !== undefined) return '';
+  if (startedTooEarly(context, machine)) return ' (it came back two stages behind)';
+  if (!isIssuing(context)) return ` (${missingEvidence(context, machine)})`;
+  const { etcdServed } = machine;
+  return ` (${etcdServed?.known === false ? etcdServed.message : 'etcd does not serve its new certificate'})`;
 }
 
 /** Why Talos's own restart of etcd and kube-apiserver does not replace the node's reboot. `undefined` if it does. */

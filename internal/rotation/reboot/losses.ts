@@ -1,11 +1,12 @@
 import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { certainReboots, isPass, plannedStages } from '../ca/plan-order.ts';
+import { certainReboots } from '../ca/plan-order.ts';
 import { type Context, controlPlanes } from '../context.ts';
 import { delivered } from '../join/delivery.ts';
 import { someNames } from '../names.ts';
 import { isLeakResponse } from '../queue.ts';
 import { giveUpCommand } from '../workloads/data.ts';
-import { rebootNeedOf } from './need.ts';
+import { isSkippedBy } from '../workloads/names.ts';
+import { mayReboot } from './need.ts';
 
 // No reboot keeps an emptyDir or a pod without a controller, with or without a drain.
 
@@ -25,25 +26,26 @@ export interface Loss {
 
 const MAX_NAMED = 100;
 
-/** The nodes that a rotation reboots whatever happens, and all those that it may reboot. */
-export function rebootedNodes(context: Context): { readonly certain: string[]; readonly possible: string[] } {
-  if (delivered(context, 'reboot').length > 0) {
-    const all = context.observation.machines.map(({ name }) => name);
-    return { certain: all, possible: all };
-  }
-  const stages = plannedStages(context).filter(isPass);
-  return {
-    certain: [...new Set(stages.flatMap((stage) => certainReboots(context, stage)))],
-    possible: controlPlanes(context)
-      .filter((machine) => stages.some((stage) => rebootNeedOf(context, machine, stage) !== 'none'))
-      .map(({ name }) => name),
-  };
+/** The nodes that a rotation reboots whatever happens. */
+export function rebootedNodes(context: Context): string[] {
+  if (delivered(context, 'reboot').length > 0) return context.observation.machines.map(({ name }) => name);
+  return certainReboots(context, 'Accepting');
 }
 
-/** Whether an operation that has changed nothing asks before its reboots erase something. */
-export function asksBeforeReboots(operation: TalosOperation): boolean {
-  const { spec, status } = operation;
-  return status.stage === 'Pending' && spec.drain !== 'Never' && !isLeakResponse(operation) && !isRepair(spec);
+/** The nodes that a rotation may reboot without asking again. */
+export function nodesAtRisk(context: Context): string[] {
+  const asks = protectsData(context.observation.operation) || !mayReboot(context.targets);
+  return [...new Set([...rebootedNodes(context), ...(asks ? [] : controlPlanes(context).map(({ name }) => name))])];
+}
+
+/** Whether an operation asks before a reboot erases something. */
+export function protectsData(operation: TalosOperation): boolean {
+  return operation.spec.drain !== 'Never' && !isLeakResponse(operation) && !isRepair(operation.spec);
+}
+
+/** The losses that their owner has not given up. */
+export function unaccepted({ spec }: TalosOperation, losses: readonly Loss[]): Loss[] {
+  return losses.filter(({ owner, isGivenUp }) => !isGivenUp && !isSkippedBy(spec.skipWorkloads, owner));
 }
 
 /** Names each pod, and what it would lose. */

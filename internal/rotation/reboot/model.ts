@@ -2,6 +2,7 @@ import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { StorageSystem } from '../../../pkg/kube/nodes/storage-health.ts';
 import type { DrainedPod, Outage } from '../drain/model.ts';
 import type { Observation, Reading } from '../observation.ts';
+import type { Loss } from './losses.ts';
 
 /** A CephCluster or a Longhorn installation, and whether its report can be trusted. */
 export interface StorageReading extends StorageSystem {
@@ -26,6 +27,8 @@ export interface RebootObservation {
   /** Read until the node is cordoned or evacuated, which itself degrades the storage. */
   readonly storage?: Reading<readonly StorageReading[]> | undefined;
   readonly workloads?: Reading<RebootWorkloads> | undefined;
+  /** What a reboot that the owner was not asked about would erase. Read until the cordon; see `unasked.ts`. */
+  readonly losses?: Reading<readonly Loss[]> | undefined;
   /** Read until the cordon: the controllers that are not yet seen to lead, and for how long that has been so. */
   readonly leaderless?: { readonly names: readonly string[]; readonly forMs: number } | undefined;
   /** The storage faults that the previous operation recorded. Set only if it rebooted a node in the last hour. */

@@ -6,11 +6,11 @@ import { startLab } from '../../../internal/lab/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
 
-describe('ichor cluster rotate --all --reboots needed', () => {
+describe('ichor cluster rotate --all', () => {
   it.for([
-    ['1.15.0', [0, 0, 0], /0 to 9 reboots.*reboots only if Ichor cannot verify/],
-    ['1.15.0-beta.1', [2], /2 to 3 reboots.*still reboot, because their Talos does not restart etcd/],
-    ['1.14.1', [2], /2 to 3 reboots.*still reboot, because their Talos does not restart etcd/],
+    ['1.15.0', [0, 0, 0], /No reboot is planned.*If Ichor cannot verify a restart/],
+    ['1.15.0-beta.1', [2], /2 to 3 reboots/],
+    ['1.14.1', [2], /2 to 3 reboots/],
   ])('on a lab of Talos %s reboots the control planes %j times', async ([talosVersion, reboots, planned], context) => {
     const home = aFolder();
     const lab = await startLab({
@@ -40,7 +40,7 @@ describe('ichor cluster rotate --all --reboots needed', () => {
     const before = world.machines().map(({ boot }) => boot);
     await ichor(`cluster import --talosconfig ${join(home.path, 'talosconfig')}`);
 
-    const printed = await ichor('cluster rotate --all --reboots needed --yes --follow --settle 1s');
+    const printed = await ichor('cluster rotate --all --yes --follow --settle 1s');
 
     expect(printed).toMatch(planned);
     expect(world.machines().map(({ boot }, index) => boot - before[index])).toEqual([...reboots, 0]);

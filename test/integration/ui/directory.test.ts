@@ -123,14 +123,6 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
     const boxes = page.getByRole('group', { name: 'Targets' }).getByRole('checkbox', { checked: true });
     await expect.poll(() => boxes.count()).toBe(9);
 
-    await page.getByText('Reboot only where needed').click();
-    await tab.press('Review plan');
-    await expect
-      .poll(() => page.getByRole('dialog').textContent(), { timeout: 60_000 })
-      .toContain('Talos does not restart etcd');
-    await tab.press('Back');
-    await page.getByText('Reboot only where needed').click();
-
     await page.setViewportSize({ width: 1280, height: 860 });
     await tab.press('Review plan');
     await tab.see(/^w1 \(127\./);

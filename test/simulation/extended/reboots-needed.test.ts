@@ -8,7 +8,7 @@ import { failuresOf } from '../verdict.ts';
 const NEXT = { talosVersion: '1.15.0', shape: 'typed-etcd' };
 const rebootsIn = (world) => world.machines().map(({ boot }) => boot - 1);
 
-describe('a rotation with --reboots needed', () => {
+describe('a rotation of the etcd CA with no option', () => {
   it.each([
     ['on Talos 1.15', NEXT, 0],
     ['on Talos 1.15 with signed kubelet certificates', { ...NEXT, serverTlsBootstrap: true }, 0],
@@ -21,7 +21,6 @@ describe('a rotation with --reboots needed', () => {
       controlPlanes: 3,
       workers: 0,
       targets,
-      spec: { reboots: 'Needed' },
       ...more,
     });
 
@@ -34,7 +33,7 @@ describe('a rotation with --reboots needed', () => {
   it('ends the connections of leaked credentials by restarting apid', async () => {
     const cluster = await aCaCluster(1, NEXT);
 
-    exited(await cluster.run('cluster rotate --all --compromised --reboots needed --yes --follow --settle 1s'));
+    exited(await cluster.run('cluster rotate --all --compromised --yes --follow --settle 1s'));
 
     expect(cluster.world.machines().map(({ boot, apid }) => [boot, apid.restarts])).toEqual([[1, 1]]);
   });
@@ -43,7 +42,7 @@ describe('a rotation with --reboots needed', () => {
     const cluster = await aCaCluster(3, { talosVersion: '1.15.0', shape: 'typed' });
     cluster.world.find('cp2').version = '1.14.1';
 
-    const printed = exited(await cluster.run('cluster rotate --only etcd --reboots needed --yes'));
+    const printed = exited(await cluster.run('cluster rotate --only etcd --yes'));
 
     expect(rebootsIn(cluster.world)).toEqual([0, 2, 0]);
     expect(printed).toContain('2 to 9 reboots');
@@ -53,17 +52,25 @@ describe('a rotation with --reboots needed', () => {
     const cluster = await aCaCluster(1, { talosVersion: '1.15.0', shape: 'legacy', workers: 1 });
     cluster.world.find('w1').version = '1.13.9';
 
-    exited(await cluster.run('cluster rotate --only etcd,talos-token --reboots needed --yes'));
+    exited(await cluster.run('cluster rotate --only etcd,talos-token --yes'));
 
     expect(rebootsIn(cluster.world)).toEqual([1, 1]);
   });
 
-  it('stores no new field unless it is asked for', async () => {
+  it('reboots with --reboots always', async () => {
     const cluster = await aCaCluster(1, NEXT);
+
+    exited(await cluster.run('cluster rotate --only etcd --reboots always --yes'));
+
+    expect(rebootsIn(cluster.world)).toEqual([2]);
+  });
+
+  it('stores nothing about spared nodes on Talos 1.14', async () => {
+    const cluster = await aCaCluster(1);
 
     exited(await cluster.run('cluster rotate --only etcd --yes'));
 
     expect(rebootsIn(cluster.world)).toEqual([2]);
-    expect(exited(await cluster.run('operation get -o json'))).not.toMatch(/"(reboots|spared)":/);
+    expect(exited(await cluster.run('operation get -o json'))).not.toMatch(/"(reboots|spared|certainReboots)":/);
   });
 });

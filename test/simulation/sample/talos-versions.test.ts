@@ -35,7 +35,7 @@ describe('a rotation of the etcd CA on Talos 1.15', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(count(result.world, /etcd stopped for its new CAs/)).toBe(restarts);
-    expect(count(result.world, /reboot begins/)).toBe(6);
+    expect(count(result.world, /reboot begins/)).toBe(6 - restarts);
     for (const { config } of result.world.planes())
       expect([config.includes('kind: EtcdCAConfig'), /^ +etcd:/m.test(config)]).toEqual([restarts > 0, restarts === 0]);
   });

@@ -121,7 +121,9 @@ function Advice({ operation }: { operation: Operation }): ReactNode {
         <p>The previous key stays in use meanwhile. The rotation continues by itself after an export.</p>
       )}
       {remedies.length > 0 ? <Remedies remedies={remedies} /> : <Instructions text={advice} />}
-      {reason === 'RebootErasesData' && <p>The rotation then starts by itself. To prevent that, delete it first.</p>}
+      {reason === 'RebootErasesData' && operation.stage === 'Pending' && (
+        <p>The rotation then starts by itself. To prevent that, delete it first.</p>
+      )}
     </>
   );
 }

@@ -35,7 +35,7 @@ export function PlanView({ plan, targets }: { plan: Plan; targets: readonly stri
       <Figures
         figures={{
           'Expected duration': span(plan.durationSeconds * 1_000),
-          Reboots: minReboots === maxReboots ? `${maxReboots}` : `${minReboots}–${maxReboots}`,
+          Reboots: minReboots === maxReboots || minReboots === 0 ? `${minReboots}` : `${minReboots}–${maxReboots}`,
           'API downtime': downtimeSeconds === 0 ? 'None' : span(downtimeSeconds * 1_000),
           'Last etcd backup': lastBackupAt ? `${span(Date.now() - timestampMs(lastBackupAt))} ago` : 'None',
         }}
@@ -87,10 +87,11 @@ export function PlanView({ plan, targets }: { plan: Plan; targets: readonly stri
   );
 }
 
-function interruptions({ maxReboots, rebootsWorkers, outages }: Plan): string[] {
+function interruptions({ minReboots, maxReboots, rebootsWorkers, outages }: Plan): string[] {
   const nodes = rebootsWorkers ? 'Every node reboots' : 'Only control planes reboot';
+  const none = maxReboots === 0 ? 'No node reboots.' : 'No reboot is planned.';
   return [
-    maxReboots === 0 ? 'No node reboots.' : `${nodes}, one at a time.`,
+    minReboots > 0 ? `${nodes}, one at a time.` : none,
     ...outages.map(
       ({ service, times, secondsEach }) =>
         `Unavailable: ${service}: ${count(times, 'time')}, about ${span(secondsEach * 1_000)} each.`,

@@ -34,7 +34,6 @@ interface Reviewed {
     compromised: boolean;
     sourceSecret: string;
     restartPolicy: string;
-    reboots: string;
     skipWorkloads: string[];
   };
   readonly response: PlanOperationResponse;
@@ -99,7 +98,6 @@ function Steps({ target, active, exposed, starting, reviewed, onReviewed }: Step
   const leaked = useState<string[]>(afterLeak);
   const [targets, setTargets] = compromised ? leaked : usual;
   const [restartPolicy, restartBoxes] = useRestartChoice(compromised);
-  const [sparesReboots, setSparesReboots] = useState(false);
   const [skipped, setSkipped] = useState('');
   const [sourceSecret, setSourceSecret] = useState('');
   const action = useAction();
@@ -121,7 +119,6 @@ function Steps({ target, active, exposed, starting, reviewed, onReviewed }: Step
       compromised,
       sourceSecret: sourceSecret.trim(),
       restartPolicy: affectsPods ? restartPolicy : '',
-      reboots: targets.includes('etcd') && sparesReboots ? 'Needed' : '',
       skipWorkloads: affectsPods ? skipped.split(/[\s,]+/).filter(Boolean) : [],
     });
   }
@@ -174,14 +171,6 @@ function Steps({ target, active, exposed, starting, reviewed, onReviewed }: Step
         <Notice tone="warning" title="Some secrets are not selected">
           <p>A leaked secret that stays in place may give access to the new ones.</p>
         </Notice>
-      )}
-      {targets.includes('etcd') && (
-        <Checkbox
-          title="Reboot only where needed"
-          description="Spares a control plane on which Talos restarts etcd itself, as 1.15 can. Untested on a real Talos 1.15."
-          isSelected={sparesReboots}
-          onChange={setSparesReboots}
-        />
       )}
       {affectsPods && (
         <>

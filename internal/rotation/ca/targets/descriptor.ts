@@ -39,8 +39,10 @@ export interface TargetDescriptor {
   readonly restartsApiServer: boolean;
   /** Whether Talos restarts the kubelet for it. */
   readonly restartsKubelet: boolean;
-  /** Whether a process loads this CA only at startup. `rebootNeed` says whether that takes a reboot. */
+  /** Whether a process loads this CA only at startup. `rebootNeedOf` says whether that takes a reboot. */
   readonly readAtStart: boolean;
+  /** Whether a change restarts Talos's ServiceAccount controller, which builds its etcd client only at its start. */
+  readonly restartsServiceAccountController?: true;
   /** Whether workers drop the old CA first, because a control plane without it would refuse them (ADR 0009). */
   readonly workersDropFirst: boolean;
   /** The CAs that a control plane accepts for this target. */

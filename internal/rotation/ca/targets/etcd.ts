@@ -4,7 +4,7 @@ import { type ProofInput, proveIssuing, short, type TargetDescriptor } from './d
 
 /**
  * The etcd CA. Its one field holds both certificates, the signing one first. etcd and kube-apiserver read it only at
- * start, so control planes reboot in two stages (docs/adr/0001-two-rolls-for-the-etcd-ca.md).
+ * start, so they restart in two stages (docs/adr/0001-two-rolls-for-the-etcd-ca.md).
  */
 export const etcd: TargetDescriptor = {
   name: 'etcd',
@@ -20,11 +20,7 @@ export const etcd: TargetDescriptor = {
   accepted: (pki) => pki.etcdTrusted,
   shown: (pki) => [pki.etcdLeafIssuer],
   issuing: (pki) => pki.etcdLeafIssuer,
-  notes: notes(
-    'background',
-    'Take a snapshot of etcd before you start.',
-    'Control planes are rebooted one at a time; a PodDisruptionBudget that allows no disruption blocks their drain.',
-  ),
+  notes: notes('background', 'Take a snapshot of etcd before you start.'),
   needs: { Issuing: ['etcdServed'] },
   settle: {},
 };

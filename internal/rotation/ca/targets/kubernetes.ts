@@ -21,6 +21,7 @@ export const kubernetes: TargetDescriptor = {
   restartsApiServer: true,
   restartsKubelet: true,
   readAtStart: false,
+  restartsServiceAccountController: true,
   workersDropFirst: true,
   prove: (input) =>
     (input.role === 'controlplane'

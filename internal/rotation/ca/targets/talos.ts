@@ -14,6 +14,7 @@ export const talos: TargetDescriptor = {
   restartsApiServer: false,
   restartsKubelet: false,
   readAtStart: false,
+  restartsServiceAccountController: true,
   workersDropFirst: false,
   prove: (input) =>
     // Skip apid's accepted CAs on a worker that joined with the final config: it accepts the old CA for as long as

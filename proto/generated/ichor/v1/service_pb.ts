@@ -440,7 +440,7 @@ export type CreateOperationRequest = Message<"ichor.v1.CreateOperationRequest"> 
   skipWorkloads: string[];
 
   /**
-   * `Always` (the default) or `Needed`. See spec.reboots of the TalosOperation.
+   * `Needed` (the default) or `Always`. See spec.reboots of the TalosOperation.
    *
    * @generated from field: string reboots = 13;
    */

@@ -22,12 +22,12 @@ export function rebootBudget(): Checker {
 /**
  * How many reboots a node may need. The etcd CA needs one each in Accepting and Dropping, and one in Issuing unless
  * Ichor sees etcd serve the new certificate. Before Talos 1.14 the Talos token needs one too, shared with Accepting's.
- * With `--reboots needed`, an undisturbed node that restarts etcd itself needs none.
+ * Without `--reboots always`, an undisturbed node that restarts etcd itself needs none.
  */
 function rebootsNeeded({ world, latest, faults, budget, scenario }: Moment, machine: SimMachine): number {
   const targets = targetsOfOperation(latest);
   const isDisturbed = world.closedPorts.length + faults.fired.length + budget.happened.length > 0;
-  const isSpared = latest.spec.reboots === 'Needed' && writtenEtcdCas(machine) !== undefined;
+  const isSpared = latest.spec.reboots !== 'Always' && writtenEtcdCas(machine) !== undefined;
   if (machine.role === 'controlplane' && targets.includes('etcd')) return isDisturbed ? 3 : isSpared ? 0 : 2;
   return Number(targets.includes('talos-token') && talosHas(scenario.talosVersion ?? '1.14.1', 'rebootMode'));
 }
