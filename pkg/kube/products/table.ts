@@ -12,6 +12,13 @@ function labelled(key: string, ...values: readonly string[]): Product['matches']
   return ({ labels }) => values.includes(labels[key] ?? '');
 }
 
+/** Kong's chart takes the name of its alias, such as `gateway` in the chart `ingress`. Other products have that name too. */
+function isRenamedKong(signs: Signs): boolean {
+  const isOfChart =
+    labelled('app.kubernetes.io/name', 'gateway')(signs) || labelled('app.kubernetes.io/component', 'app')(signs);
+  return isOfChart && runs(signs, /(^|\/)kong(-gateway)?([:@]|$)/);
+}
+
 /** CloudNativePG and EDB's edition of it differ in their API group and their kubectl plugin. */
 function postgres(apiGroup: string, plugin: string): Product {
   return {
@@ -48,6 +55,7 @@ export const PRODUCTS = {
     // These fill their emptyDirs again after each start, from git, a registry or their own image.
     matches: (signs) =>
       labelled('app.kubernetes.io/name', 'argocd-repo-server', 'kong')(signs) ||
+      isRenamedKong(signs) ||
       labelled('app', 'source-controller', 'image-reflector-controller', 'source-watcher')(signs) ||
       labelled('app', 'longhorn-ui', 'onepassword-connect')(signs) ||
       signs.labels.app?.startsWith('rook-ceph-') === true,

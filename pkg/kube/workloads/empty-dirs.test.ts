@@ -139,3 +139,14 @@ it.each([
 ])('knows whether the product with the labels %o has only scratch volumes', (labels, isScratch) => {
   expect(productTraits({ labels }).hasOnlyScratch).toBe(isScratch);
 });
+
+it.each([
+  [{ 'app.kubernetes.io/name': 'gateway' }, 'kong:3.9', true],
+  [{ 'app.kubernetes.io/name': 'gateway' }, 'mirror.example.com/kong/kong-gateway@sha256:01', true],
+  [{ 'app.kubernetes.io/name': 'edge', 'app.kubernetes.io/component': 'app' }, 'docker.io/library/kong:3.9', true],
+  [{ 'app.kubernetes.io/name': 'gateway' }, 'traefik:3.5', undefined],
+  [{ 'app.kubernetes.io/name': 'gateway' }, 'example.com/hongkong:1', undefined],
+  [{ 'app.kubernetes.io/name': 'shop' }, 'kong:3.9', undefined],
+])("knows Kong's proxy under another name, with the labels %o and the image %s", (labels, image, isScratch) => {
+  expect(productTraits({ labels, programs: ['proxy', image] }).hasOnlyScratch).toBe(isScratch);
+});
