@@ -68,6 +68,7 @@ async function readReboot(input: ObserveInput, { observation, aheadMs }: Observe
   const options = {
     spec: operation.spec,
     now: wallTime({ now, aheadMs }),
+    startedAt: Date.parse(operation.metadata.creationTimestamp),
     clockAheadMs: Math.min(0, aheadMs) + Math.min(0, ...offsets),
     cache: cacheOf(input),
     room: isCareful ? roomOf(input, status) : undefined,

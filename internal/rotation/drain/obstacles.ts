@@ -47,6 +47,8 @@ export function obstaclesOf(
   };
 }
 
+const HELD_POD = ' A terminating pod counts as one until it is gone, so clear what holds it, such as a finalizer.';
+
 /** Holds the reboot of a node while it would lose a workload, or the majority of one that is already degraded. */
 export function workloadsSurvive(context: Context, node: string): Decision | undefined {
   const { lost, degraded } = obstaclesOf(context.observation);
@@ -60,7 +62,9 @@ export function workloadsSurvive(context: Context, node: string): Decision | und
     subject: { node },
     message: `${node}: its reboot would take the majority from ${readyText(degraded)}`,
     remedies: [
-      fix('Repair the replicas that are not ready.'),
+      fix(
+        `Repair the replicas that are not ready.${degraded.some(({ replicas }) => replicas?.vacancies) ? HELD_POD : ''}`,
+      ),
       skipping(context, 'Reboot anyway. A workload that needs a quorum stops until its pod is back.', degraded),
     ],
   };

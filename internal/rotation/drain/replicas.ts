@@ -46,8 +46,10 @@ export function holdsMajority(pod: DrainedPod, down: readonly Outage[]): boolean
 
 /** Names the workloads of these pods, each with its count of ready pods. */
 export function readyText(pods: readonly DrainedPod[]): string {
-  const texts = pods.map(
-    ({ owner, replicas }) => `${shownName(owner)}${replicas ? ` (${replicas.ready} of ${replicas.size} ready)` : ''}`,
-  );
+  const texts = pods.map(({ owner, replicas }) => `${shownName(owner)}${replicas ? ` (${countText(replicas)})` : ''}`);
   return someNames([...new Set(texts)]);
+}
+
+function countText({ ready, size, vacancies }: Replicas): string {
+  return `${ready} of ${size} ready${vacancies ? `, with ${someNames(vacancies)} still terminating` : ''}`;
 }

@@ -83,6 +83,8 @@ export interface RoomCache {
 export interface StakeOptions {
   /** In ms since the epoch. */
   readonly now: number;
+  /** When the rotation began. The default is `now`. */
+  readonly startedAt?: number;
   /** How far the cluster's clock is ahead of `now`. */
   readonly clockAheadMs?: number;
   /** An evicted pod cannot start elsewhere. */
@@ -119,7 +121,7 @@ export async function examinePods(
   options: StakeOptions,
 ): Promise<PodAtStake[]> {
   const { now, clockAheadMs = 0, isOnlyNode = false, asksEveryPod, unplaced, tied, room } = options;
-  const { membersIn = createMemberReader(client) } = options;
+  const { membersIn = createMemberReader(client), startedAt = now } = options;
   const { comebacks, volumes, evictable }: StakeCache = options.cache ?? { comebacks: new Map(), volumes: new Map() };
   const evicted = new Set(planDrain(all).evict.map(({ uid }) => uid));
   const pods = all.filter((pod) => evicted.has(pod.metadata.uid));
@@ -152,7 +154,8 @@ export async function examinePods(
 
   async function replicasOf(group: Members, node: string): Promise<Replicas> {
     const key = `${node} ${group.owner}`;
-    const replicas = counted.get(key) ?? (await readReplicas(client, group, { node, now, isTied: tiesIn(group) }));
+    const replicas =
+      counted.get(key) ?? (await readReplicas(client, group, { node, now, startedAt, isTied: tiesIn(group) }));
     counted.set(key, replicas);
     return replicas;
   }

@@ -12,11 +12,17 @@ const USUAL_START_MS = 10_000;
 /** `down`: not ready, and not starting. */
 export type PodState = 'ready' | 'starting' | 'down' | 'terminating';
 
-/** The state of a pod at the time `now`. */
-export function stateOf(pod: PodObject, now: number): PodState {
+/** When a pod got its node, or else when it was created. */
+export function placedAt({ metadata, status }: PodObject): number {
+  const placed = status?.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'True');
+  return parseTime(placed?.lastTransitionTime) ?? parseTime(metadata.creationTimestamp) ?? 0;
+}
+
+/** The state of a pod at the time `now`. Its start counts from `since`, or else from its creation. */
+export function stateOf(pod: PodObject, now: number, since?: number): PodState {
   const kind = troubleOf(pod)?.kind ?? 'ready';
   if (kind === 'ready' || kind === 'terminating') return kind;
-  const isNew = now - (parseTime(pod.metadata.creationTimestamp) ?? 0) < LONGEST_START_MS;
+  const isNew = now - (since ?? parseTime(pod.metadata.creationTimestamp) ?? 0) < LONGEST_START_MS;
   return kind !== 'failing' && !findsNoNode(pod) && isNew && !isFinished(pod) ? 'starting' : 'down';
 }
 

@@ -139,7 +139,10 @@ function evict(site: Site, pod: Pod, request: ApiRequest): ApiReply {
       causes: [{ reason: 'DisruptionBudget', message }],
     });
   }
-  if (!isDryRun(request)) deletePod(site, pod, 'eviction');
+  if (!isDryRun(request)) {
+    pod.isEvicted ||= pod.deletedAt === undefined;
+    deletePod(site, pod, 'eviction');
+  }
   return { status: 201, body: { kind: 'Status', status: 'Success', code: 201 } };
 }
 

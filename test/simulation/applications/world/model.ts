@@ -184,6 +184,7 @@ export interface Pod {
   /** The scheduler's message, while no node takes it. */
   whyPending?: string;
   isPreempted?: boolean;
+  isEvicted?: boolean;
   /** When its kubelet first saw it. */
   admittedAt?: number;
   /** When its init container started. */

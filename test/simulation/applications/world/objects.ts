@@ -25,6 +25,7 @@ const HOSTNAME = 'kubernetes.io/hostname';
 const CREATED = toTime(WORLD_START - 2 * 86_400_000);
 
 const PREEMPTED = { type: 'DisruptionTarget', status: 'True', reason: 'PreemptionByScheduler' };
+const EVICTED = { ...PREEMPTED, reason: 'EvictionByEvictionAPI' };
 
 const TOKEN_MOUNT = { name: TOKEN_VOLUME, mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' };
 const PROJECTED = {
@@ -181,6 +182,7 @@ function podStatus(pod: Pod) {
       ...(startedAt ? [{ type: 'Initialized', status: 'True', lastTransitionTime: toTime(startedAt) }] : []),
       { type: 'PodScheduled', status: 'True', lastTransitionTime: toTime(admittedAt ?? pod.createdAt) },
       ...(pod.isPreempted ? [{ ...PREEMPTED, lastTransitionTime: toTime(pod.deletedAt) }] : []),
+      ...(pod.isEvicted ? [{ ...EVICTED, lastTransitionTime: toTime(pod.deletedAt) }] : []),
     ],
     ...(initContainerStatuses.length > 0 && { initContainerStatuses }),
     containerStatuses,
