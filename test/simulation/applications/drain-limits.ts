@@ -30,6 +30,19 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
     when: ({ apps: [{ kind, past }], message }) =>
       kind === 'DaemonSet' && past === 'crash-loop' && /^the eviction .* leaves 0 of/.test(message),
   },
+  "a reboot gives a DaemonSet's crash loop a new pod, which the next node's check counts as ready": {
+    scenario: reboots('3+1', [{ kind: 'DaemonSet', past: 'crash-loop' }], { seed: 73_120_007, onBlock: 'skip' }),
+    rules: ['W8 Ichor ends without help if the script does'],
+    when: (failure) =>
+      failure.apps.some(({ name, past }) => {
+        const [, pod] =
+          RegExp(`come back: .*its pod (${name}-\\S+) (is in CrashLoop|has only just)`).exec(failure.message) ?? [];
+        const [readyAt] = timesOf(failure, ` ${pod} on \\S+ is ready [(]`);
+        const [crashedAt] = timesOf(failure, ` ${pod} on \\S+ is unready [(]`);
+        const checks = timesOf(failure, ': (checking its workloads|cordoning it) before its reboot');
+        return past === 'crash-loop' && checks.some((at) => readyAt <= at && at <= crashedAt);
+      }),
+  },
   'the owner presses Ctrl-C early in a slow reboot': {
     scenario: reboots('1+1', [{ placement: 'pinned', startSeconds: 120 }], {
       ...during('reboot', 'ctrl-c', 10),

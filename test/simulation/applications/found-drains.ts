@@ -20,6 +20,34 @@ export const DRAINS: Readonly<Record<string, Scenario>> = {
     [{ kind: 'Database', replicas: 5, stop: 'hangs', startsOn: ['cp1', 'cp1', 'cp1', 'w1', 'w2'] }],
     { onBlock: 'start-again' },
   ),
+  'a preempted replica finds room after a reboot, and is starting when the next drain begins': reboots(
+    '3+0',
+    [
+      { kind: 'StatefulSet', startSeconds: 120, memory: 1, startsOn: ['cp1'] },
+      { replicas: 2, startSeconds: 60, memory: 1, startsOn: ['cp3', 'cp1'] },
+      { kind: 'StatefulSet', startSeconds: 25, memory: 3, placement: 'local', startsOn: ['cp2'] },
+      { startSeconds: 60, memory: 5, priority: 1_000, startsOn: ['cp1'] },
+      { replicas: 2, startSeconds: 120, memory: 3, startsOn: ['cp3', 'cp3'] },
+      { startSeconds: 60, memory: 2, priority: 1_000, startsOn: ['cp2'] },
+      { memory: 1, startsOn: ['cp3'] },
+    ],
+    { seed: 73_120_015, bootSeconds: 120 },
+  ),
+  'the owner aborts a drain beside a skipped budget, and starts again': reboots(
+    '3+0',
+    [
+      {
+        startSeconds: 25,
+        placement: 'apart',
+        strategy: 'Recreate',
+        past: 'failed-pod',
+        webhook: { code: 429 },
+        detachSeconds: 3,
+      },
+      { kind: 'StatefulSet', replicas: 2, startSeconds: 120, strategy: 'OnDelete', budget: { minAvailable: 2 } },
+    ],
+    { ...during('drain', 'abort', 1), seed: 73_120_011, onBlock: 'skip', bootSeconds: 120 },
+  ),
   'a finalizer keeps an evicted pod': reboots('1+1', [{ replicas: 2, stop: 'finalizer' }]),
   'a replica fails elsewhere while other pods move': reboots(
     '3+0',

@@ -64,6 +64,11 @@ const OTHER_CAUSES: Record<string, Record<string, Change>> = {
     'the node has never lost power': withApps({ hadPowerCut: false }),
     'the volume is empty': withApps({ emptyDirs: [{ name: 'config', holds: 'nothing' }] }),
   },
+  "a reboot gives a DaemonSet's crash loop a new pod, which the next node's check counts as ready": {
+    'the workload was healthy before': withApps({ past: undefined }),
+    'no check fell before the first crash': without(/: (checking its workloads|cordoning it) before/),
+    'the pod fails in another way': rewritten(/is in CrashLoopBackOff|has only just restarted/, 'is not ready'),
+  },
   'the owner presses Ctrl-C early in a slow reboot': {
     'nobody pressed Ctrl-C': without(/mishap: ctrl-c/),
     'Ichor is still running': without(/ichor operation get/),

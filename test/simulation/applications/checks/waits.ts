@@ -137,7 +137,7 @@ export function waitsEnd(scene: Scene, fail: Fail): Check {
         if (!hasIchorsCordon(machine)) cordoned.delete(name);
         else if (!cordoned.has(name)) {
           cordoned.add(name);
-          hopeless = { node: name, held: apps.filter((app) => holds(app, name)) };
+          hopeless = { node: name, held: apps.filter((app) => holds(app, name) && !isSkipped(scene, app)) };
         }
       }
     },
