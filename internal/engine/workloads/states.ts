@@ -183,7 +183,7 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
       ...(readyBefore && { apiVersion }),
       ...recorded,
       ...(recorded?.dataPods &&
-        storedPods(facts.dataPods?.filter(({ name }) => pods.some((pod) => pod.name === name && pod.isOld)))),
+        storedPods(facts.dataPods?.filter(({ name }) => pods.some((pod) => pod.name === name && pod.read.length > 0)))),
       ...(readyBefore !== undefined && { readyBefore }),
       ...(isRestarted && replacementOf(facts)),
     },

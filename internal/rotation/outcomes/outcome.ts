@@ -93,7 +93,7 @@ export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord 
   // An annotation that kept Ichor from restarting the workload says nothing about the harm that followed.
   const wasSkipped = hasSkipAnnotation && (record.outcome === undefined ? action !== 'Restarted' : record.wasSkipped);
   const isDismissed = hasSkipAnnotation && !wasSkipped;
-  const isUnverified = record.isUnverified && oldPods.length > 0;
+  const isUnverified = record.isUnverified && oldPods.length > 0 && !isPresumedFine;
   const recheckAt = waitMs && new Date(Math.ceil((moment.now + waitMs) / MINUTE_MS) * MINUTE_MS).toISOString();
   return {
     ...judged,

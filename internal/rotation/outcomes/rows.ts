@@ -7,7 +7,7 @@ import {
   type WorkloadRow,
 } from '../../../api/v1alpha1/index.ts';
 import { type Scope, skipAnnotation, skipCommand } from '../workloads/skip.ts';
-import { type Step, stepOf } from '../workloads/steps.ts';
+import { awaitedStepOf, type Step, stepOf } from '../workloads/steps.ts';
 import { hasFailed } from './outcome.ts';
 
 /** The part of an operation that holds its outcomes. */
@@ -51,8 +51,8 @@ export function worstFirst<T extends WorkloadRecord>(records: readonly T[]): T[]
 function rowOf(record: WorkloadRecord & { readonly judged: Judged }): WorkloadRow[] {
   const { owner, action, leftBecause, outcome, reason = '', isFailing = false, judged } = record;
   if (outcome === undefined) return [];
-  const { command, note } = stepFor(record);
   const isUnverified = record.isUnverified && !isFailing && !record.isPending;
+  const { command, note } = stepFor(record, isUnverified && !record.wasSkipped ? skipAnnotation(judged) : undefined);
   const dismissal = (isFailing || isUnverified) && dismissalOf(record, skipAnnotation(judged));
   const optional = {
     ...(leftBecause && { leftBecause }),
@@ -74,7 +74,8 @@ function dismissalOf({ owner, wasSkipped }: WorkloadRecord, annotation: string):
   return command ? `${lead} run ${command}` : `${lead} annotate its pods with ${annotation}`;
 }
 
-function stepFor(record: WorkloadRecord): Step {
+/** With `annotation`, a step that Ichor cannot see ends by adding it, so that the check passes afterwards. */
+function stepFor(record: WorkloadRecord, annotation: string | undefined): Step {
   const { outcome, hasOldCa, isPending, recheckAt, isUnready } = record;
   if (outcome === 'Working' && !hasOldCa) return { command: null };
   if (isPending)
@@ -82,7 +83,7 @@ function stepFor(record: WorkloadRecord): Step {
       command: null,
       note: `check again ${recheckAt ? `after ${recheckAt.slice(11, 16)} UTC` : 'in two minutes'}`,
     };
-  if (outcome !== 'Down' && !isUnready) return stepOf(record);
+  if (outcome !== 'Down' && !isUnready) return annotation ? awaitedStepOf(record, annotation) : stepOf(record);
   // Another restart would not bring its pods back.
   const [namespace] = /^[a-z0-9-]+(?=\/)/.exec(record.owner) ?? [];
   return {

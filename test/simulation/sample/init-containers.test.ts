@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { DEFAULT_CA, KEY, POLL, READS_ONCE, REBOOTS } from '../applications/builders.ts';
 import { aDesk } from '../applications/desk.ts';
-import { replacePods } from '../applications/hands.ts';
+import { replacePods, restartContainers } from '../applications/hands.ts';
 import { cutPower } from '../applications/world/nodes.ts';
 
 const holding = (client: object, more = {}) => ({
@@ -53,4 +53,26 @@ it.each([DEFAULT_CA, KEY])('judges a pod with an init container by its requests 
   for (const app of desk.apps.slice(0, 2)) await replacePods(desk.site, app);
   await desk.pass(200);
   expect((await desk.check()).code).toBe(0);
+});
+
+it('stops asking for the restart in place of a pod with an init container, once that is done', async () => {
+  const desk = await aDesk('1+0', [holding({}, { kind: 'Database', replicas: 2, containers: [[]] })]);
+  const rowOf = ({ rows }) => rows.find(({ owner }) => owner.endsWith('/alder'));
+  await desk.rotate(KEY);
+  await desk.pass(600);
+  const before = await desk.check();
+  const [first, second] = rowOf(before).command.match(/talosctl [^&]*[^& ]/g);
+
+  await restartContainers(desk.site, desk.apps[0], first);
+  const between = await desk.check();
+  await restartContainers(desk.site, desk.apps[0], rowOf(between).command);
+  await desk.pass(300);
+  const after = await desk.check();
+
+  expect([before.code, between.code, after.code]).toEqual([12, 12, 0]);
+  expect(rowOf(between).command).toBe(second);
+  expect(rowOf(after)).toMatchObject({
+    outcome: 'Unknown',
+    note: expect.stringMatching(/^only if it has lost the API/),
+  });
 });
