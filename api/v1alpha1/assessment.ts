@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { FINDING_REASONS } from './outage.ts';
 import { type CommandText, Remedy, remedyText } from './remedy.ts';
 import { RotationSpec, TARGETS } from './rotation.ts';
 import { type RotationSource, sourceName } from './source.ts';
@@ -22,6 +23,7 @@ export const FINDING_KINDS = [
 /** One thing that is wrong with a cluster. It holds no secret. */
 export const Finding = z.strictObject({
   kind: z.enum(FINDING_KINDS),
+  reason: z.enum(FINDING_REASONS).optional(),
   /** A human-readable clause, without a final period. */
   message: z.string(),
   /** The underlying error, which is shown only when the user asks for details. */

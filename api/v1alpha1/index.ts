@@ -66,7 +66,7 @@ export {
   tracksOf,
   withRotationDefaults,
 } from './operation-type.ts';
-export { NO_CONTROL_PLANE, outageOf, QUORUM_LOST } from './outage.ts';
+export { outageOf, QUORUM_LOST } from './outage.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
 export {
   adviceText,

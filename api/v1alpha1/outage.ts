@@ -1,18 +1,13 @@
-/** The message of the first finding in each outage. The UI makes it a heading. */
+/** The findings that code must tell from others of their kind. A message is only for printing. */
+export const FINDING_REASONS = ['QuorumLost', 'NoControlPlane', 'NodeUnreachable', 'NodesUnlisted'] as const;
+
+/** The message of a lost quorum. The UI makes it a heading. */
 export const QUORUM_LOST = 'etcd has lost quorum';
-export const NO_CONTROL_PLANE = 'no control plane answers';
 
 /** A fault that takes the whole Kubernetes API down. */
-export type Outage = 'no-quorum' | 'no-control-plane';
+export type Outage = Extract<(typeof FINDING_REASONS)[number], 'QuorumLost' | 'NoControlPlane'>;
 
-/**
- * The outage that keeps the nodes from being listed, if there is one. The finding about that list names its cause:
- * `NotReady` for a lost quorum, and `Unreadable` if no control plane answers.
- */
-export function outageOf(
-  findings: readonly { readonly kind: string; readonly causedBy?: string | undefined }[],
-): Outage | undefined {
-  const causes = findings.flatMap(({ kind, causedBy }) => (kind === 'Unreadable' ? [causedBy] : []));
-  if (causes.includes('NotReady')) return 'no-quorum';
-  return causes.includes('Unreadable') ? 'no-control-plane' : undefined;
+/** The outage that these findings report, if any. */
+export function outageOf(findings: readonly { readonly reason?: string | undefined }[]): Outage | undefined {
+  return findings.map(({ reason }) => reason).find((each) => each === 'QuorumLost' || each === 'NoControlPlane');
 }

@@ -20,6 +20,8 @@ export interface MachineList {
   readonly incomplete: string | undefined;
   /** Set if a wrong clock is why the Nodes could not be listed. */
   readonly clocksDiffer?: true;
+  /** Set if the call for the Nodes timed out. */
+  readonly timedOut?: true;
 }
 
 /**
@@ -43,6 +45,7 @@ export async function listMachines(
       strays: [],
       incomplete,
       ...(reading.blamesClock === 'certainly' && { clocksDiffer: true }),
+      ...(reading.timedOut && { timedOut: true }),
     };
   }
   const nodes = reading.value;

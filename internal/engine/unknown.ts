@@ -1,4 +1,4 @@
-import { messageOf } from '../../pkg/errors/index.ts';
+import { isTimeoutError, messageOf } from '../../pkg/errors/index.ts';
 import { isKubeError } from '../../pkg/kube/index.ts';
 import { isClockError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
@@ -10,6 +10,7 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
     return { known: true, value: await read() };
   } catch (error) {
     const unknown = { known: false, why: whyOf(error), message: messageOf(error) } as const;
+    if (isTimeoutError(error)) return { ...unknown, timedOut: true };
     if (isClockError(error)) return { ...unknown, blamesClock: 'certainly' };
     if (!isValidityError(error)) return unknown;
     const message = `${unknown.message}; check the clocks of this host and the node`;

@@ -9,8 +9,7 @@ import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
-import { CHECK_ROUTE, isOutOfReach, REACH_CONTROL_PLANE } from '../rotation/remedies/nodes.ts';
-import { fix } from '../rotation/remedies/remedy.ts';
+import { CHECK_ROUTE, isOutOfReach } from '../rotation/remedies/nodes.ts';
 import { explainedText, hasCause } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { addressesOf, quorumAdvice } from './recovery/component-advice.ts';
@@ -122,11 +121,9 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
   try {
     const observation = await live.view.observe(await asHurried(live.store, operation));
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
-    const own = reportedRemedies(decision, observation);
     const quorum = await forLostQuorum(observation, live);
-    const remedies = (own && (await withStoreFirst(own, live)))?.map((each) =>
-      quorum !== undefined && each.description.startsWith(REACH_CONTROL_PLANE) ? fix(quorum) : each,
-    );
+    const own = reportedRemedies(decision, { ...observation, quorumAdvice: quorum });
+    const remedies = own && (await withStoreFirst(own, live));
     const reported = { ...decision, ...explainedText(decision, observation, own) };
     const explanation = withFaultFirst(explain(operation, reported, remedies, observation.machines), observation);
     const isLost = remedies === undefined && hasCause(reported) && isOutOfReach(observation);

@@ -16,7 +16,14 @@ import type { StaleWorkload } from './workloads/model.ts';
  */
 export type Reading<T> =
   | { readonly known: true; readonly value: T }
-  | { readonly known: false; readonly why: UnknownWhy; readonly message: string; readonly blamesClock?: ClockBlame };
+  | {
+      readonly known: false;
+      readonly why: UnknownWhy;
+      readonly message: string;
+      readonly blamesClock?: ClockBlame;
+      /** A slow host or network times out as a node that is off does. */
+      readonly timedOut?: true;
+    };
 
 /** Why a value could not be read. Each cause calls for a different action from the user. */
 export type UnknownWhy = 'unreachable' | 'untrusted' | 'maintenance' | 'failed';
@@ -375,6 +382,10 @@ export interface Observation extends ClientObservation {
   readonly machinesIncomplete?: string;
   /** Set if a wrong clock is why the list of machines may be incomplete. */
   readonly clocksDiffer?: true;
+  /** Set if the call for that list timed out. */
+  readonly listTimedOut?: true;
+  /** The status's advice, if a lost quorum is why no machine is listed. Only an explanation finds that out. */
+  readonly quorumAdvice?: string | undefined;
   /** Node objects that have no machine of their own. Those that block the operation also make the list incomplete. */
   readonly strayNodes?: readonly StrayNode[];
   /** If `machines` has only the control planes: the other nodes that may be control planes without the label. */

@@ -3,16 +3,9 @@ import { DEFAULT_SETTINGS } from './context.ts';
 import type { Reading } from './observation.ts';
 import { isBlocked } from './queue.ts';
 
-// A slow host or network times out as a node that is off does. These choose the words of advice, and nothing else.
-
-/** Whether an error is a timeout. A TalosMachine keeps only the text of its error. */
-export function isTimeout(message: string): boolean {
-  return /^(?:unreachable: )?timeout: |\bno (?:answer|TCP connection) within /.test(message);
-}
-
 /** Whether a value is unknown because its call timed out. */
 export function hasTimedOut(reading: Reading<unknown> | undefined): boolean {
-  return reading?.known === false && isTimeout(reading.message);
+  return reading?.known === false && reading.timedOut === true;
 }
 
 /** Begins the advice for nodes that timed out. What to do if they are off follows it. */

@@ -53,9 +53,11 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
   return create(ClusterSchema, {
     ...cluster,
     drift: [...cluster.drift],
-    findings: cluster.findings.map(({ kind, message, detail = '', causedBy = '', operation = '', targets = [] }) => ({
-      ...{ kind, message, detail, causedBy, operation, targets },
-    })),
+    findings: cluster.findings.map(
+      ({ kind, reason = '', message, detail = '', causedBy = '', operation = '', targets = [] }) => ({
+        ...{ kind, reason, message, detail, causedBy, operation, targets },
+      }),
+    ),
     choices: (cluster.next?.choices ?? []).map(({ label, ...step }) => ({ label, step })),
     checkedAt: timestampOf(cluster.checkedAt),
     nextRunAt: timestampOf(cluster.nextRunAt),

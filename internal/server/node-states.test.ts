@@ -54,9 +54,9 @@ describe("the cluster's findings", () => {
 
   it('give each control plane its fault while etcd has no quorum', () => {
     const findings = [
-      { kind: 'NotReady', message: 'etcd has lost quorum' },
-      { kind: 'NotReady', message: 'cp3 is unreachable' },
-      { kind: 'NotReady', message: 'etcd on cp2 is not running' },
+      { kind: 'NotReady', reason: 'QuorumLost', message: 'etcd has lost quorum' },
+      { kind: 'NotReady', reason: 'NodeUnreachable', message: 'any words', nodes: ['cp3'] },
+      { kind: 'NotReady', message: 'etcd on cp2 is not running', nodes: ['cp2'] },
       { kind: 'Unreadable', message: 'the list of nodes is incomplete', causedBy: 'NotReady' },
     ];
 
@@ -69,10 +69,10 @@ describe("the cluster's findings", () => {
 
   it('tell a node that differs from the bundle from one that is not ready', () => {
     const findings = [
-      { kind: 'Drift', message: 'cp1, talos-token: old' },
-      { kind: 'Drift', message: 'cp2, talos-token: old' },
-      { kind: 'RebootRequired', message: 'cp3 needs a reboot' },
-      { kind: 'NotReady', message: 'cp2 is not Ready' },
+      { kind: 'Drift', message: 'cp1, talos-token: old', nodes: ['cp1'] },
+      { kind: 'Drift', message: 'cp2, talos-token: old', nodes: ['cp2'] },
+      { kind: 'RebootRequired', message: 'cp3 needs a reboot', nodes: ['cp3'] },
+      { kind: 'NotReady', message: 'cp2 is not Ready', nodes: ['cp2'] },
     ];
 
     expect(problems(withFindings(reading(0), findings), [], undefined)).toEqual([

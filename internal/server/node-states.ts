@@ -3,7 +3,6 @@ import type { ClusterOverview, NodeOverview } from '../operations/fleet/fleet.ts
 import { isUnderWay } from '../operations/operations.ts';
 import type { Stop } from '../operations/status/progress.ts';
 import { type Cell, type ProgressTable, progressTable, type TableNode } from '../operations/status/progress-table.ts';
-import { unreachableText } from '../operations/status/quorum.ts';
 
 // There are two sources for the state of a node: its last reading, and the status of an operation. The newer one wins.
 
@@ -65,20 +64,19 @@ export function gridOf(
  * findings know their faults. A node that merely differs from the bundle is not called unready.
  */
 export function withFindings(nodes: readonly NodeOverview[], findings: ClusterOverview['findings']): NodeOverview[] {
-  const isQuorumLost = outageOf(findings) === 'no-quorum';
-  // A TalosCluster does not store the nodes of a finding, but its message begins with the node.
-  const byNode = Map.groupBy(findings, ({ message }) => /^(?:etcd on )?([^\s,:]+)/.exec(message)?.[1]);
+  const isQuorumLost = outageOf(findings) === 'QuorumLost';
+  const byNode = Map.groupBy(findings, (finding) => finding.nodes?.[0]);
   return nodes.map((node) => {
-    const own = (wanted: string) => byNode.get(node.name)?.find(({ kind }) => kind === wanted)?.message;
+    const own = (wanted: string) => byNode.get(node.name)?.find(({ kind }) => kind === wanted);
     const [fault, difference] = [
       own('NotReady'),
       (own('Drift') && 'Drift') || (own('RebootRequired') && 'Reboot required'),
     ];
     if (!(fault && isQuorumLost) && !difference) return node;
-    const unreachable = fault === unreachableText(node.name);
+    const unreachable = fault?.reason === 'NodeUnreachable';
     return {
       ...node,
-      problem: unreachable ? 'Unreachable' : (fault ?? difference ?? ''),
+      problem: unreachable ? 'Unreachable' : (fault?.message ?? difference ?? ''),
       unreachable,
       readAt: undefined,
     };

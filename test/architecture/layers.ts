@@ -58,6 +58,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'pkg/machineconfig',
     'pkg/kube/products',
     'pkg/kube/workloads/owner-name.ts',
+    'pkg/net/address.ts',
   ],
   'internal/telemetry': ['internal/telemetry', 'api', 'pkg', 'pino'],
   'internal/store': ['internal/store', 'api', 'pkg', 'internal/rotation', '@kubernetes/client-node', 'zod', 'yaml'],

@@ -35,6 +35,7 @@ export interface MachineOptions {
   readonly instance?: string | readonly string[] | undefined;
   readonly etcd?: Partial<EtcdReading>;
   readonly etcdUnknown?: string;
+  readonly etcdTimedOut?: boolean;
   /** The response of `/readyz`, if it is not ok. */
   readonly apiServer?: string;
   readonly node?: Partial<NodeReading> | 'none' | 'unknown';
@@ -120,7 +121,7 @@ function controlPlaneReading(name: string, options: MachineOptions): Partial<Tal
             ...options.etcd,
           },
         }
-      : { known: false, why: 'failed', message: options.etcdUnknown };
+      : { known: false, why: 'failed', message: options.etcdUnknown, ...(options.etcdTimedOut && { timedOut: true }) };
   const instance = 'instance' in options ? options.instance : 'container-1';
   return {
     etcdService: { running: true, healthy: true },

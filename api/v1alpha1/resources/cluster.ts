@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { FINDING_KINDS } from '../assessment.ts';
 import { KeyRotationStatus } from '../key-rotation.ts';
+import { FINDING_REASONS } from '../outage.ts';
 import { TARGETS } from '../rotation.ts';
 import { CA_TARGETS } from '../targets.ts';
 import { Address, Conditions, conditionColumn, type Resource, type ResourceDefinition, Time } from './common.ts';
@@ -127,7 +128,9 @@ export const TalosClusterStatus = z.object({
     .array(
       z.object({
         kind: z.enum(FINDING_KINDS).describe('The kind of problem.'),
+        reason: z.enum(FINDING_REASONS).optional().describe('Tells some problems from others of their kind.'),
         message: z.string().describe('What is wrong.'),
+        nodes: z.array(z.string()).optional().describe('The node that it is about. A leak names none.'),
         detail: z.string().optional().describe('The error that Ichor got.'),
         causedBy: z.enum(FINDING_KINDS).optional().describe('The kind of the finding that explains this one.'),
         operation: z.string().optional().describe('The TalosOperation that it is about.'),

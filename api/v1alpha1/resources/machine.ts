@@ -23,6 +23,7 @@ export const TalosMachineStatus = z.object({
   role: z.enum(['controlplane', 'worker']).describe('Machine type.'),
   address: z.string().describe('The address that Ichor uses.'),
   talosVersion: z.string().optional().describe('The Talos version that the node runs.'),
+  timedOut: z.boolean().optional().describe('True if the last call to its Talos API timed out.'),
   conditions: Conditions.describe('`Ready`, and `Healthy`, which ignores drift and rotations.'),
 });
 export type TalosMachineStatus = z.infer<typeof TalosMachineStatus>;

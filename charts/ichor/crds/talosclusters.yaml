@@ -352,9 +352,22 @@ spec:
                           - NotReady
                           - WorkloadFailing
                           - Unreadable
+                      reason:
+                        description: Tells some problems from others of their kind.
+                        type: string
+                        enum:
+                          - QuorumLost
+                          - NoControlPlane
+                          - NodeUnreachable
+                          - NodesUnlisted
                       message:
                         description: What is wrong.
                         type: string
+                      nodes:
+                        description: The node that it is about. A leak names none.
+                        type: array
+                        items:
+                          type: string
                       detail:
                         description: The error that Ichor got.
                         type: string

@@ -123,6 +123,9 @@ spec:
                 talosVersion:
                   description: The Talos version that the node runs.
                   type: string
+                timedOut:
+                  description: True if the last call to its Talos API timed out.
+                  type: boolean
                 conditions:
                   description: "`Ready`, and `Healthy`, which ignores drift and rotations."
                   type: array

@@ -124,7 +124,7 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
   const hasMore = isExplained && findings.some(({ detail, causedBy }) => detail ?? causedBy);
   const isOutdated = findings.some(({ kind }) => kind === 'StoreOutdated');
   const isDriftElsewhere = drift.length === 0 && (isOutdated || findings.some(({ kind }) => kind === 'Drift'));
-  const unread = outageOf(findings) === 'no-quorum' ? `(${QUORUM_LOST})` : '(no control plane is reachable)';
+  const unread = outageOf(findings) === 'QuorumLost' ? `(${QUORUM_LOST})` : '(no control plane is reachable)';
   const unnamed = isOutdated ? '(no control plane could be read with this bundle)' : unread;
   return [
     `cluster ${cluster ?? unnamed} in ${location}`,

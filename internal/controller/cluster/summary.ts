@@ -87,7 +87,11 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
     interruptedRotations: stranded.length > 0 ? [...stranded] : undefined,
     secretEncryption: { ...encryption, history },
     findings: [...Map.groupBy(findings, ({ kind }) => kind).values()].flatMap((group) =>
-      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ targets: _targets, nodes: _nodes, ...finding }) => finding),
+      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ targets: _targets, nodes, ...finding }) => ({
+        ...finding,
+        // A leak can concern every node, and any other finding only one.
+        ...(nodes && finding.kind !== 'Exposed' && { nodes }),
+      })),
     ),
     next: next && {
       description: next.description,

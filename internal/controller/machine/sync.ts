@@ -52,7 +52,8 @@ export function syncMachines(
       ],
       clock.now(),
     );
-    const status = { ...machine.status, ...facts, observedGeneration: machine.metadata.generation, conditions };
+    const { timedOut: _earlier, ...kept } = machine.status ?? {};
+    const status = { ...kept, ...facts, observedGeneration: machine.metadata.generation, conditions };
     if (!isDeepStrictEqual(status, machine.status)) await objects.replaceStatus(machine, status);
   }
 
@@ -87,5 +88,6 @@ function factsOf(
     role,
     address: spec.address ?? address,
     ...(talos.known && { talosVersion: talos.value.version }),
+    ...(!talos.known && talos.timedOut && { timedOut: true }),
   };
 }

@@ -209,6 +209,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     kubernetes,
     ...(incomplete === undefined ? {} : { machinesIncomplete: incomplete }),
     ...(list.clocksDiffer && { clocksDiffer: true }),
+    ...(list.timedOut && { listTimedOut: true }),
     ...(list.strays.length > 0 && { strayNodes: list.strays }),
     ...(unlabelled.length > 0 && { unlabelled }),
     ...(unlisted === undefined ? {} : { unlisted }),

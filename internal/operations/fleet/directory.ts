@@ -183,13 +183,14 @@ async function takeSurvey(
     const unchecked = incomplete === null ? machines.filter(({ problem }) => problem !== null) : 'all';
     const found = withUnverified(status.findings, unverifiedText({ items: workloads?.items ?? [] }));
     const findings = withKeptExposure(previous.findings, found, unchecked);
-    const nodes = machines.map(({ name, role, address, version, problem, node, unhealthy }) => ({
+    const nodes = machines.map(({ name, role, address, version, problem, node, unhealthy, unreachable, timedOut }) => ({
       name,
       role,
       address,
       talosVersion: version ?? '',
       problem: problem ?? unhealthy ?? (node === 'Ready' ? '' : node),
-      unreachable: problem?.startsWith('unreachable: ') === true,
+      unreachable: unreachable === true,
+      timedOut,
       readAt: Date.parse(checkedAt),
     }));
     // Count unready nodes only outside an operation, which restarts nodes and itself reports those that stay down.

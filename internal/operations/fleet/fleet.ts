@@ -81,7 +81,7 @@ export interface ClusterOverview {
   /** The cluster's assessment. */
   readonly findings: readonly Pick<
     Finding,
-    'kind' | 'message' | 'detail' | 'causedBy' | 'operation' | 'nodes' | 'targets'
+    'kind' | 'reason' | 'message' | 'detail' | 'causedBy' | 'operation' | 'nodes' | 'targets'
   >[];
   readonly next: TalosClusterStatus['next'];
   readonly problem: string;
@@ -137,6 +137,7 @@ export interface NodeOverview {
   readonly talosVersion: string;
   readonly problem: string;
   readonly unreachable: boolean;
+  readonly timedOut?: boolean | undefined;
   /** When the node was read, in milliseconds since the epoch. */
   readonly readAt?: number | undefined;
 }

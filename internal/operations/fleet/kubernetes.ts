@@ -227,6 +227,7 @@ function nodeOf({ spec, status }: TalosMachine): NodeOverview {
     talosVersion,
     problem: status ? nodeProblem(status.conditions) : 'Not checked yet',
     unreachable: (status?.conditions ?? []).some((each) => each.status === 'False' && each.reason === 'Unreachable'),
+    ...(status?.timedOut && { timedOut: true }),
   };
 }
 

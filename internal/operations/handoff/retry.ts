@@ -1,8 +1,7 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { messageOf } from '../../../pkg/errors/index.ts';
+import { isTimeoutError, messageOf } from '../../../pkg/errors/index.ts';
 import { isKubeError, isTransientForHandoff } from '../../../pkg/kube/index.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
-import { isTimeout } from '../../rotation/timeouts.ts';
 import { OperationError } from '../error.ts';
 
 /** How long a hand-off call is retried. An API server restart takes far less time. */
@@ -46,7 +45,7 @@ export function downError(node: string, cause: unknown): OperationError {
   const [what, advice] = isKubeError(cause)
     ? [`the API server on ${node}`, 'Try again when it answers. For the cause, run ichor cluster status.']
     : [node, `Power on ${node} or make it reachable, and try again.`];
-  const isSlow = isDeadline(cause) || isTimeout(messageOf(cause));
+  const isSlow = isTimeoutError(cause);
   const why = isSlow ? `the call to ${what} timed out` : `${what} is down`;
   const message = `cannot test the credentials, because ${why}: ${messageOf(cause)}`;
   return new OperationError('unreachable', message, isSlow ? TRY_AGAIN : advice, cause);

@@ -1,5 +1,5 @@
-import { adviceFor } from '../../../api/v1alpha1/index.ts';
 import { someNames } from '../../rotation/names.ts';
+import { adviceAimedAt } from '../../rotation/remedies/talosctl.ts';
 import type { Compared, Components } from '../status/facts.ts';
 
 export const STALE_SERVICES =
@@ -21,7 +21,7 @@ export function etcdAdvice(compared: Compared): string | undefined {
   const sick = etcd.flatMap(({ kind, node }) => (kind === 'member' && node ? [node] : []));
   if (sick.length === 0)
     return etcd.some(({ kind }) => kind === 'alarm')
-      ? adviceFor('EtcdAlarm').replace('-n NODE', `-n ${anyPlane(compared)}`)
+      ? adviceAimedAt('EtcdAlarm', anyPlane(compared))
       : `Compare talosctl -n ${anyPlane(compared)} etcd members with the control planes. Let a new one finish joining. If a member's machine is gone for good, remove the member with ${removeMember(compared)}.`;
   const nodes = addressesOf(sick, addresses);
   return [

@@ -2,15 +2,11 @@ import { expect, it } from 'vitest';
 import { ago, anOperation, wasTold } from '../../../test/builders/rotation.ts';
 import { powerOnFor } from './down-nodes.ts';
 
-function advice(
-  down: string[],
-  status = {},
-  problem = 'unreachable: Version on cp2: ECONNREFUSED',
-): string | undefined {
+function advice(down: string[], status = {}, timedOut = false): string | undefined {
   const nodes = ['cp1', 'cp2', 'cp3', 'w1'].map((name) => ({
     ...{ name, role: name === 'w1' ? 'worker' : 'controlplane' },
     unreachable: down.includes(name),
-    problem,
+    timedOut,
   }));
   const operation = anOperation({ status });
   return powerOnFor({ ...operation, status: { ...operation.status, ...status } }, nodes, Date.parse(ago(0)))
@@ -28,16 +24,12 @@ it('advises a restore only once the failure has lasted', () => {
   expect(advice(['cp2', 'cp3'], since(40))).toBe('Power on cp2, cp3, which the operation needs to continue.');
 });
 
-it.each([
-  'timeout: Version on cp2: deadline exceeded',
-  'unreachable: timeout: Version on cp2: deadline exceeded',
-  'unreachable: Version on cp2: cannot connect: no answer within 5000 ms (192.0.2.2:50000)',
-])('calls this a timeout, and no node gone until the operation has met it for minutes: %s', (error) => {
+it('calls a timeout a timeout, and no node gone until the operation has met it for minutes', () => {
   const all = ['cp1', 'cp2', 'cp3'];
 
-  expect(advice(all, since(200), error)).toMatch(/^The calls to cp1, cp2, cp3 timed out/);
-  for (const down of [all, ['cp2']]) expect(advice(down, since(200), error)).not.toContain('gone for good');
-  expect(advice(all, { ...since(200), subject: { error } }, error)).toContain('recover etcd from a snapshot');
+  expect(advice(all, since(200), true)).toMatch(/^The calls to cp1, cp2, cp3 timed out/);
+  for (const down of [all, ['cp2']]) expect(advice(down, since(200), true)).not.toContain('gone for good');
+  expect(advice(all, { ...since(200), subject: { error: 'timeout' } }, true)).toContain('recover etcd from a snapshot');
 });
 
 it.each([

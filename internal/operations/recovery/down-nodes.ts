@@ -3,15 +3,14 @@ import { isDispensable } from '../../rotation/membership/participation.ts';
 import { pendingRetirements } from '../../rotation/membership/retirements.ts';
 import { someNames } from '../../rotation/names.ts';
 import { hasCause } from '../../rotation/report-text.ts';
-import { hasLasted, isTimeout, timeoutText } from '../../rotation/timeouts.ts';
+import { hasLasted, timeoutText } from '../../rotation/timeouts.ts';
 
 /** A node, and whether it failed to answer when it was read. */
 export interface NodeReach {
   readonly name: string;
   readonly role: string;
   readonly unreachable: boolean;
-  /** The error of that reading. */
-  readonly problem?: string | undefined;
+  readonly timedOut?: boolean | undefined;
 }
 
 /** How long an apply, which can restart the Talos API, or the end of a reboot explains that a node did not answer. */
@@ -57,7 +56,7 @@ export function powerOn(down: readonly string[], nodes: readonly NodeReach[]): R
 
 /** Whether there are such nodes, and each failed with a timeout. */
 function haveTimedOut(nodes: readonly NodeReach[]): boolean {
-  return nodes.length > 0 && nodes.every(({ problem = '' }) => isTimeout(problem));
+  return nodes.length > 0 && nodes.every(({ timedOut }) => timedOut);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { FINDING_KINDS, type Finding, NO_CONTROL_PLANE, type Target } from '../../../api/v1alpha1/index.ts';
+import { FINDING_KINDS, type Finding, type Target } from '../../../api/v1alpha1/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
@@ -6,7 +6,8 @@ import { outdatedText } from '../recovery/outdated-store.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
 import { operationStanding } from './progress.ts';
 
-export const INCOMPLETE = 'the list of nodes is incomplete';
+const NO_PLANE: Finding = { kind: 'Unreadable', reason: 'NoControlPlane', message: 'no control plane answers' };
+const UNLISTED: Finding = { kind: 'Unreadable', reason: 'NodesUnlisted', message: 'the list of nodes is incomplete' };
 
 const LEFT_OUT = ', and was left out of the last rotation';
 
@@ -64,7 +65,9 @@ function nodeFindings(nodes: Compared): Finding[] {
       : []),
     ...exposureFindings(exposed),
     ...presumedFindings(nodes.presumed ?? []),
-    ...drift.map(({ line }): Finding => ({ kind: 'Drift', message: line })),
+    ...drift.map(
+      ({ line, machine }): Finding => ({ kind: 'Drift', message: line, ...(machine && { nodes: [machine] }) }),
+    ),
     ...(nodes.revived ?? []).map((target): Finding => {
       const message = `the bundle and the control planes are back on a ${target} secret that a rotation replaced`;
       return { kind: 'Drift', message, targets: [target] };
@@ -78,13 +81,13 @@ function nodeFindings(nodes: Compared): Finding[] {
     ...notReady.flatMap(({ name, isApiServer }) =>
       each('NotReady', [name], isApiServer ? 'has an API server that is not ready' : 'is not Ready'),
     ),
-    ...(nodes.hasNoPlane ? [{ kind: 'Unreadable' as const, message: NO_CONTROL_PLANE }] : []),
+    ...(nodes.hasNoPlane ? [NO_PLANE] : []),
     ...(nodes.silentApiServers ?? []).map(({ name, error }): Finding => {
       return { kind: 'Unreadable', message: `kube-apiserver on ${name} does not answer`, detail: error, nodes: [name] };
     }),
     ...unread.flatMap((name) =>
       each('Unreadable', [name], `could not be checked${leftOut?.nodes.includes(name) ? LEFT_OUT : ''}`),
     ),
-    ...(incomplete === undefined ? [] : [{ kind: 'Unreadable' as const, message: INCOMPLETE }]),
+    ...(incomplete === undefined ? [] : [UNLISTED]),
   ];
 }

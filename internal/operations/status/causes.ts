@@ -7,7 +7,6 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import type { MachineObservation, UnknownWhy } from '../../rotation/observation.ts';
 import { hasTimedOut } from '../../rotation/timeouts.ts';
-import { INCOMPLETE } from './assess.ts';
 import type { Compared } from './facts.ts';
 
 /** The errors behind the findings. */
@@ -79,11 +78,11 @@ function causeOf(
   }
   if (finding.kind !== 'Unreadable') return undefined;
   if (outdated.includes('talos') && (name === undefined || untrusted.includes(name))) return 'StoreOutdated';
-  if (finding.message === INCOMPLETE) return whyUnlisted(nodes);
+  if (finding.reason === 'NodesUnlisted') return whyUnlisted(nodes);
   return name !== undefined && all.some((each) => blockOf(each, errors).node === name) ? 'Blocked' : undefined;
 }
 
-/** The cause of an incomplete list of nodes. `outageOf` reads it. */
+/** The cause of an incomplete list of nodes. */
 function whyUnlisted({ etcd = [], hasNoPlane }: Compared): Finding['kind'] | undefined {
   if (etcd.some(({ kind }) => kind === 'quorum')) return 'NotReady';
   return hasNoPlane ? 'Unreadable' : undefined;

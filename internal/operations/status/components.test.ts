@@ -87,7 +87,7 @@ describe('the findings about etcd and the API servers', () => {
   });
 
   it('do not take a timeout of every call for a lost quorum', () => {
-    const slow = (name: string) => ({ ...plane(name, { etcdUnknown: 'timeout: EtcdStatus' }), apiServer: SILENT });
+    const slow = (name: string) => ({ ...plane(name, { etcdUnknown: 'slow', etcdTimedOut: true }), apiServer: SILENT });
 
     expect(judged(['cp1', 'cp2', 'cp3'].map(slow)).findings[0].message).toBe('etcd on cp1 does not report its status');
   });

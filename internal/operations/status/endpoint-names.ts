@@ -1,8 +1,8 @@
-import { splitAddress } from '../../../pkg/net/index.ts';
 import { MEMBER, NODENAME } from '../../../pkg/talos/index.ts';
 import type { Session } from '../../engine/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { hostOf } from '../../rotation/remedies/talosctl.ts';
 
 const ASK_MS = 5_000;
 
@@ -15,7 +15,6 @@ export async function withNodeNames(
   endpoints: readonly MachineObservation[],
 ): Promise<MachineObservation[]> {
   const answering = endpoints.filter(isKnown);
-  const hostOf = ({ address }: MachineObservation): string => splitAddress(address, 0).host;
   const options = { deadlineMs: ASK_MS };
   // Only discovery has the name of a node that is off, and it may be disabled.
   const [discovered, own] = await Promise.all([

@@ -25,6 +25,7 @@ export interface Stored {
 /** An unhealthy etcd member, an alarm, a lost quorum, or a list of members that differs from the control planes. */
 export interface EtcdFault {
   readonly kind: 'member' | 'alarm' | 'quorum' | 'membership';
+  readonly reason?: 'QuorumLost' | 'NodeUnreachable';
   readonly node?: string;
   readonly message: string;
   readonly detail?: string;

@@ -5,7 +5,7 @@ export type Unchecked = readonly { readonly name: string; readonly role: string 
 
 /**
  * The findings of a reading, after the earlier ones about leaked secrets that it could not disprove. A TalosCluster does
- * not store the nodes of a finding, so it keeps one while a control plane is unchecked.
+ * not store the nodes of such a finding, so it keeps one while a control plane is unchecked.
  */
 export function withKeptExposure<Found extends Pick<Finding, 'kind' | 'operation' | 'nodes'>>(
   earlier: readonly Found[],

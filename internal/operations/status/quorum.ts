@@ -5,11 +5,6 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 import { hasTimedOut } from '../../rotation/timeouts.ts';
 import type { EtcdFault } from './facts.ts';
 
-/** The message for a control plane that does not answer while etcd has no quorum. */
-export function unreachableText(name: string): string {
-  return `${name} is unreachable`;
-}
-
 /** The control planes. An endpoint counts as one unless its config says otherwise. */
 export function planesAmong(machines: readonly MachineObservation[]): MachineObservation[] {
   return machines.filter(
@@ -29,10 +24,11 @@ export function quorumFaults(machines: readonly MachineObservation[]): EtcdFault
   if (planes.length < 2 || read.length === 0 || !read.every(isDown) || read.every(mayOnlyBeSlow)) return [];
   const unread = planes.flatMap(({ name: node, talos }): EtcdFault[] => {
     if (talos.known) return [];
-    const message = talos.why === 'unreachable' ? unreachableText(node) : `${node} cannot be read`;
-    return [{ kind: 'quorum', node, message, detail: talos.message }];
+    const fault = { kind: 'quorum', node, detail: talos.message } as const;
+    if (talos.why !== 'unreachable') return [{ ...fault, message: `${node} cannot be read` }];
+    return [{ ...fault, reason: 'NodeUnreachable', message: `${node} is unreachable` }];
   });
-  return [{ kind: 'quorum', message: QUORUM_LOST }, ...unread];
+  return [{ kind: 'quorum', reason: 'QuorumLost', message: QUORUM_LOST }, ...unread];
 }
 
 /** Talos calls the member healthy, and only Ichor's own call for its status has timed out. */

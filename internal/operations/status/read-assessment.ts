@@ -101,7 +101,7 @@ async function assessOnce(ports: AssessmentPorts, view: ClusterView): Promise<As
       name: each.name,
       role: each.role,
       unreachable: isOutOfReach({ machines: [each] }),
-      problem: each.talos.known ? undefined : each.talos.message,
+      timedOut: hasTimedOut(each.talos),
     })),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
     ...(await readComponents(view, seen, answering, running)),

@@ -158,6 +158,10 @@ export interface MachineStatus {
   /** The CAs that the node reports as trusted. */
   readonly trusted: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
   readonly problem: string | null;
+  /** Set if its Talos API does not answer. */
+  readonly unreachable?: true;
+  /** Set if the call to its Talos API timed out. */
+  readonly timedOut?: true;
   /** What is wrong with the node's etcd member or API server. */
   readonly unhealthy?: string | undefined;
 }
@@ -186,6 +190,8 @@ function machineStatus(
       targets.map((target) => [target, known === undefined ? [] : trustedBy(known.pki, target)]),
     ),
     problem: talos.known ? (unread ?? null) : problemOf(talos),
+    ...(!talos.known && talos.why === 'unreachable' && { unreachable: true }),
+    ...(!talos.known && talos.timedOut && { timedOut: true }),
   };
 }
 

@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { StatusPatch } from '../decision.ts';
 import { wallTime } from '../wall-time.ts';
+import { START_MARGIN_MS } from '../workloads/model.ts';
 import type { DrainedPod, Outage } from './model.ts';
 import { hasReached } from './progress.ts';
 import { majorityOf } from './replicas.ts';
@@ -16,9 +17,6 @@ export interface Round {
   readonly awaited?: readonly Outage[];
   readonly mark?: StatusPatch;
 }
-
-/** What a start may take beyond the one that a ready pod shows, before its workload's turn passes over it. */
-const START_MARGIN_MS = 30_000;
 
 /** The time to stop a pod, and to notice that its replacement is ready. */
 const MOVE_MS = 5_000;

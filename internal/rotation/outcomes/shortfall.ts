@@ -1,4 +1,5 @@
 import type { TalosOperation, WorkloadRecord } from '../../../api/v1alpha1/index.ts';
+import { START_MARGIN_MS } from '../workloads/model.ts';
 import { isSkippedBy } from '../workloads/names.ts';
 import { hasFailed, RECOVERY_MS, type Shortfall, type WorkloadState } from './outcome.ts';
 import { endOf } from './switches.ts';
@@ -29,9 +30,6 @@ interface Assessment {
 
 /** The kubelet restarts a crashing container this often, until its back-off has grown to this pause. */
 const BACKOFF = { restarts: 7, pauseMs: 300_000 };
-
-/** What a start may take beyond that of a ready replica. */
-const START_MARGIN_MS = 30_000;
 
 /** How many ready pods a workload had before. 0 only if it is known to have had none, and has had none since. */
 export function countBefore(

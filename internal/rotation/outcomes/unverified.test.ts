@@ -34,6 +34,13 @@ describe('a workload that has not called the API in the day since the rotation',
     expect(text).toMatch(/shop\/db.* restarts or is seen .*skip-restart=for-[0-9a-f]{12} /);
   });
 
+  it('gets a step that ends with the skip annotation, if Ichor cannot see that step', () => {
+    const stepFor = (procedure: string) => outcomesOf(done(judge({ ...marked, procedure }))).items[0].command;
+
+    expect(stepFor('vault')).toMatch(/^vault write .* && kubectl .*skip-restart=for-/);
+    expect(stepFor('cloudnativepg')).toBe('kubectl cnpg restart db -n shop');
+  });
+
   it('is reread, but holds up no canary', () => {
     const operation = done(judge(marked));
 

@@ -8,7 +8,7 @@ import type { MachineObservation, Observation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
 import { mayAdviseReboot, rebootCostsQuorum, runsEtcd } from '../reboot/quorum.ts';
-import { hasLasted, hasTimedOut, isTimeout, timeoutText } from '../timeouts.ts';
+import { hasLasted, hasTimedOut, timeoutText } from '../timeouts.ts';
 import {
   exclude,
   forReturned,
@@ -25,7 +25,7 @@ import { forUnusableTalosCa, wouldLoseTalosApi } from './talos-api.ts';
 
 export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
 
-export const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
+const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
 
 /** Whether no node answers. The cause is then more likely on the way to the cluster than on every node. */
 export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boolean {
@@ -89,10 +89,11 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
 }
 
 function forNoNode(context: Context): Remedy[] {
-  const { machinesIncomplete = '', operation, now } = context.observation;
-  if (!isTimeout(machinesIncomplete) || hasLasted(operation.status, now, true))
-    return [fix(REACH_CONTROL_PLANE), restore(context)];
-  return [fix(`${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`)];
+  const { listTimedOut, quorumAdvice, operation, now } = context.observation;
+  if (!listTimedOut || hasLasted(operation.status, now, true))
+    return [fix(quorumAdvice ?? REACH_CONTROL_PLANE), restore(context)];
+  const slow = `${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`;
+  return [fix(quorumAdvice ?? slow)];
 }
 
 /** No API server lists the Nodes while etcd is down on every control plane, so the advice is then about etcd. */

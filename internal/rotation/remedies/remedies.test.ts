@@ -54,7 +54,7 @@ describe('the remedies for a blocked rotation', () => {
     ['AwaitingCredentials', 'AwaitingCredentials', false],
     ['Dropping', 'MachineUnknown', true],
   ])('call a timeout in %s a timeout, and advise a restore only if Ichor has waited', (stage, reason, hasWaited) => {
-    const talos = { known: false, why: 'unreachable', message: 'timeout: Version on cp1: no answer within 5000 ms' };
+    const talos = { known: false, why: 'unreachable', message: 'any words', timedOut: true };
     const observation = anObservation({ stage });
     const machines = observation.machines.map((each) => ({ ...each, talos }));
 
@@ -65,8 +65,8 @@ describe('the remedies for a blocked rotation', () => {
   });
 
   it('advise no restore if the call that lists the nodes has only just timed out', () => {
-    const machinesIncomplete = 'unreachable: Kubeconfig on 192.0.2.1: cannot connect: no answer within 10000 ms';
-    const observation = { ...anObservation({ stage: 'Pending' }), machines: [], machinesIncomplete };
+    const unlisted = { machines: [], machinesIncomplete: 'any words', listTimedOut: true };
+    const observation = { ...anObservation({ stage: 'Pending' }), ...unlisted };
 
     const text = adviceText({ remedies: remediesFor({ reason: 'MachineListIncomplete', message: '' }, observation) });
 

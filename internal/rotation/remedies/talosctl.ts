@@ -1,4 +1,5 @@
 import { adviceFor, type Reason } from '../../../api/v1alpha1/index.ts';
+import { splitAddress } from '../../../pkg/net/address.ts';
 
 // A talosconfig from Ichor has no default node, so every printed talosctl command names one.
 
@@ -11,7 +12,7 @@ export interface Addressed {
 
 /** The value of `-n` for a node. An endpoint that stands in for a Node may have a port, which `-n` does not take. */
 export function hostOf({ address }: Pick<Addressed, 'address'>): string {
-  return address.replace(/^\[(.*)\](?::\d+)?$|^([^:]*):\d+$/, '$1$2');
+  return splitAddress(address, 0).host;
 }
 
 /** The faults whose cause may be on another control plane than the one that shows them. */
@@ -22,5 +23,10 @@ export function adviceAbout(reason: Reason, name: string | undefined, nodes: rea
   const about = nodes.filter(
     (each) => each.name === name || (OF_ALL_PLANES.has(reason) && each.role === 'controlplane'),
   );
-  return adviceFor(reason).replaceAll('-n NODE', `-n ${about.map(hostOf).filter(Boolean).join() || 'NODE'}`);
+  return adviceAimedAt(reason, about.map(hostOf).filter(Boolean).join() || 'NODE');
+}
+
+/** The general advice for a reason, with this value for `-n`. */
+export function adviceAimedAt(reason: Reason, hosts: string): string {
+  return adviceFor(reason).replaceAll('-n NODE', `-n ${hosts}`);
 }

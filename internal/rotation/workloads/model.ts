@@ -1,6 +1,9 @@
 import type { RestartPolicy } from '../../../api/v1alpha1/index.ts';
 import { verdictOf, type WorkloadFacts } from './verdict.ts';
 
+/** What the start of a pod may take beyond that of a ready replica. */
+export const START_MARGIN_MS = 30_000;
+
 /** A workload with pods that started before a change of the Kubernetes CA or the service-account key. */
 export interface StaleWorkload extends WorkloadFacts {
   /** How many of its pods are stale. 0 while Ichor only waits for their replacements. */

@@ -71,6 +71,8 @@ export interface KubeErrorFacts {
   readonly retryAfterMs?: number | undefined;
   /** SHA-256 of the server certificate that was not trusted, lower-case hex. */
   readonly presented?: string | undefined;
+  /** Set if the server is unreachable because the deadline of the connection passed. */
+  readonly code?: 'ETIMEDOUT' | undefined;
   readonly cause?: unknown;
 }
 
@@ -102,6 +104,7 @@ export class KubeError extends Error {
   readonly causes: readonly StatusCause[];
   readonly retryAfterMs: number | undefined;
   readonly presented: string | undefined;
+  readonly code: KubeErrorFacts['code'];
   /** Whether the same call may succeed later without intervention. */
   readonly transient: boolean;
 
@@ -118,6 +121,7 @@ export class KubeError extends Error {
     this.causes = facts.causes ?? [];
     this.retryAfterMs = facts.retryAfterMs;
     this.presented = facts.presented;
+    this.code = facts.code;
     this.transient = TRANSIENT.has(facts.kind);
   }
 }

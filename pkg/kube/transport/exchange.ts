@@ -204,6 +204,7 @@ export function failed(call: Call, kind: KubeErrorKind, found: string, failure?:
     found,
     outcome: neverSent || changesNothing(call.request) ? 'not-done' : 'unknown',
     presented: failure?.presented,
+    code: failure?.code,
     cause: failure?.cause,
   });
 }

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Certificate } from '../../pki/index.ts';
-import type { KubeErrorKind } from './errors.ts';
+import type { KubeErrorFacts, KubeErrorKind } from './errors.ts';
 
 /** A failure to connect that is not yet tied to a particular call. */
 export class ConnectFailure extends Error {
@@ -8,15 +8,17 @@ export class ConnectFailure extends Error {
   readonly presented: string | undefined;
   /** True if OpenSSL picked a CA by name whose key did not match. Another CA with the same name might match. */
   readonly issuerAmbiguous: boolean;
+  readonly code: KubeErrorFacts['code'];
 
   constructor(
     kind: KubeErrorKind,
     found: string,
-    facts: { presented?: string; issuerAmbiguous?: boolean; cause?: unknown },
+    facts: { presented?: string; issuerAmbiguous?: boolean; code?: KubeErrorFacts['code']; cause?: unknown },
   ) {
     super(found, { cause: facts.cause });
     this.name = 'ConnectFailure';
     this.kind = kind;
+    this.code = facts.code;
     this.presented = facts.presented;
     this.issuerAmbiguous = facts.issuerAmbiguous ?? false;
   }
@@ -50,7 +52,7 @@ export function connectFailure(error: unknown, state: ConnectState): Error {
     const within = `within ${state.connectDeadlineMs} ms`;
     return state.connected
       ? new ConnectFailure('timeout', `the TLS handshake did not complete ${within}`, {})
-      : new ConnectFailure('unreachable', `no TCP connection ${within}`, {});
+      : new ConnectFailure('unreachable', `no TCP connection ${within}`, { code: 'ETIMEDOUT' });
   }
   if (isUnverified(error)) return unverified(error, state.trust);
   return socketFailure(error);

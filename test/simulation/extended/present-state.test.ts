@@ -110,7 +110,7 @@ describe('a cluster whose operation was aborted', () => {
     await management.wait(60_000);
 
     const { findings } = (await call('getCluster', {})).cluster;
-    expect([findings[0].kind, outageOf(findings)]).toEqual(['Exposed', 'no-control-plane']);
+    expect([findings[0].kind, outageOf(findings)]).toEqual(['Exposed', 'NoControlPlane']);
     expect((await ichor('cluster status')).stdout).toMatch(/EXPOSED: the leaked talos.*\n.*no control plane answers/);
   });
 

@@ -7,11 +7,15 @@ const unlisted = (causedBy: string) => ({ kind: 'Unreadable', message: 'the list
 const ALARM = 'etcd on cp1 reports NOSPACE; expected no alarm';
 
 it.each([
-  ['etcd has lost quorum', [], [{ kind: 'NotReady', message: 'etcd has lost quorum' }, unlisted('NotReady')]],
+  [
+    'etcd has lost quorum',
+    [],
+    [{ kind: 'NotReady', reason: 'QuorumLost', message: 'any words' }, unlisted('NotReady')],
+  ],
   [
     'No control plane answers',
     [],
-    [{ kind: 'Unreadable', message: 'no control plane answers' }, unlisted('Unreadable')],
+    [{ kind: 'Unreadable', reason: 'NoControlPlane', message: 'any words' }, unlisted('Unreadable')],
   ],
   ['The cluster is not fully checked', ['w1 is off'], [{ kind: 'Unreadable', message: 'w1 is off' }]],
   ['A node or etcd is unhealthy', [ALARM], [{ kind: 'NotReady', message: ALARM }]],

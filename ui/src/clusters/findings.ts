@@ -46,10 +46,10 @@ const REFUSED_RESPONSE = {
   label: 'Leak response refused',
   title: 'A leak response was refused',
 } as const;
-/** The looks that replace that of a kind during an outage. Each title repeats the message of the first finding. */
+/** The looks that replace that of a kind during an outage. Each title stands for the finding with that reason. */
 const OUTAGES: Readonly<Record<Outage, typeof KINDS>> = {
-  'no-quorum': { NotReady: { tone: 'danger', label: 'No quorum', title: QUORUM_LOST } },
-  'no-control-plane': { Unreadable: { tone: 'danger', label: 'Unreachable', title: 'No control plane answers' } },
+  QuorumLost: { NotReady: { tone: 'danger', label: 'No quorum', title: QUORUM_LOST } },
+  NoControlPlane: { Unreadable: { tone: 'danger', label: 'Unreachable', title: 'No control plane answers' } },
 };
 const NOT_READY = { tone: 'danger', label: 'Not ready', title: 'The cluster is not ready' } as const;
 
@@ -78,7 +78,7 @@ export function causesOf({ findings, problem }: Cluster): Cause[] {
     return {
       ...shown,
       ...(explains && { tone: 'danger' }),
-      messages: own.map(({ message }) => message).filter((message) => message !== shown.title.toLowerCase()),
+      messages: own.filter(({ reason }) => reason !== outage).map(({ message }) => message),
       details: [...effects.map(({ message }) => message), ...errors, explains ? problem : ''].filter(Boolean),
       operations: [...new Set(own.map(({ operation }) => operation))].filter(Boolean),
     };
