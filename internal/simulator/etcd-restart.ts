@@ -14,8 +14,8 @@ import type { World } from './world.ts';
 const UNTIL_STOP: Span = [0, 10_000];
 
 /**
- * Whether Talos restarts etcd and kube-apiserver when the set of etcd CAs changes. The first release to do so is not
- * known. The simulator assumes that 1.15 releases do, and that their prereleases do not, as is the case for beta.1.
+ * Whether Talos restarts etcd and kube-apiserver when the set of etcd CAs changes. 1.15.0 does, and
+ * 1.15.0-beta.1 does not. The simulator treats every prerelease like that one.
  */
 function restartsForEtcdCas({ version }: Pick<SimMachine, 'version'>): boolean {
   return talosHas(version, 'etcdRestartsItself') && !version.includes('-');
@@ -33,15 +33,16 @@ export function startedEtcdCas(machine: SimMachine): string | undefined {
 }
 
 /**
- * Restarts etcd if the CAs that it loaded differ from those in its files. It does not coordinate with other members.
+ * Restarts etcd if its CAs or its arguments have changed since its start. It does not coordinate with other members.
  */
-export function restartEtcdIfStale(world: World, machine: SimMachine): void {
+export function restartEtcdIfStale(world: World, machine: SimMachine, onStopped: () => void): void {
   const [low, high] = UNTIL_STOP;
   later(world, machine, [low, high * world.timing.pace], () => {
     const etcd = machine.plane?.etcd;
-    if (etcd === undefined || startedEtcdCas(machine) === writtenEtcdCas(machine)) return;
+    if (etcd === undefined || !etcd.isRunning) return;
+    if (startedEtcdCas(machine) === writtenEtcdCas(machine) && etcd.startedWith === machine.others?.etcd) return;
     if (world.etcd.memberOf(machine)?.learner) {
-      restartEtcdIfStale(world, machine);
+      restartEtcdIfStale(world, machine, onStopped);
       return;
     }
     world.etcd.forfeit(machine);
@@ -51,5 +52,6 @@ export function restartEtcdIfStale(world: World, machine: SimMachine): void {
     world.trace(`${machine.name} etcd stopped for its new CAs`);
     world.etcd.update();
     later(world, machine, world.timing.etcdStart, () => startMember(world, machine, () => undefined));
+    onStopped();
   });
 }

@@ -86,6 +86,9 @@ export interface EtcdProcess extends Running {
   startedWith: string | undefined;
 }
 
+/** Which static pods Talos replaces. */
+export type StaticPods = 'all' | 'kube-apiserver';
+
 /** The processes and state that only a control plane has. */
 export interface Plane {
   readonly apiServer: ApiServer;
@@ -96,8 +99,8 @@ export interface Plane {
   etcdLeaf: Fingerprint;
   /** The etcd member ID in the data directory. Undefined while the directory is empty. */
   memberId: string | undefined;
-  /** Whether a restart of the static pods is already scheduled. */
-  podsDue: boolean;
+  /** The static pods whose restart is already scheduled. */
+  podsDue: StaticPods | false;
 }
 
 /** The Node of a machine, as its kubelet and others wrote it. */

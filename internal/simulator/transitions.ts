@@ -8,7 +8,7 @@ import { hasTime } from './hardware.ts';
 import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
 import { connectToKubelet } from './kubelet-serving.ts';
 import { later } from './later.ts';
-import { bootIdOf, bump, minorOf, type Running, type SimMachine, viewOf } from './machine.ts';
+import { bootIdOf, bump, minorOf, type Running, type SimMachine, type StaticPods, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
 import { startMember } from './membership.ts';
 import type { Random } from './random.ts';
@@ -134,13 +134,35 @@ export function takeUp(world: World, machine: SimMachine): void {
     }
     world.etcd.update();
   }
+  if (others.has('etcd') && writtenEtcdCas(machine) !== undefined) restartEtcd(world, machine);
 }
 
 function restartForEtcdCas(world: World, machine: SimMachine, before: SimMachine['taken']): void {
   if ([undefined, caSetFingerprint(prints(before.etcd?.bundle ?? []))].includes(writtenEtcdCas(machine))) return;
   machine.updatedAt.set(SECRET_STATUS.type, world.clock.now());
-  restartEtcdIfStale(world, machine);
-  restartStaticPods(world, machine);
+  restartEtcd(world, machine);
+  restartStaticPods(world, machine, 'kube-apiserver');
+}
+
+/** How long Talos keeps the static pods while etcd is unhealthy. */
+const ETCD_GRACE_MS = 30_000;
+
+/** If etcd is slow to recover from its restart, Talos removes the static pods until it has. */
+function restartEtcd(world: World, machine: SimMachine): void {
+  function watch(stoppedAt: number): void {
+    const isLate = world.clock.monotonic() - stoppedAt >= ETCD_GRACE_MS;
+    if (world.etcd.isHealthy(machine)) {
+      if (isLate) later(world, machine, world.timing.podsAfterBoot, () => startPods(world, machine));
+      return;
+    }
+    if (isLate && machine.kubelet.isRunning && machine.plane?.apiServer.pod !== undefined) {
+      stopPods(machine);
+      endpointsChanged(world, machine);
+      world.trace(`${machine.name} static pods removed, because etcd is unhealthy`);
+    }
+    later(world, machine, [1_000, 1_000], () => watch(stoppedAt));
+  }
+  restartEtcdIfStale(world, machine, () => watch(world.clock.monotonic()));
 }
 
 /** For each group of config fields, the Talos resources that depend on that group alone. */
@@ -263,46 +285,51 @@ export function servingIssuer(plane: SimMachine): Fingerprint {
 }
 
 /**
- * Restarts all three static pods, once the kubelet notices that their files changed (within 20 s). While it is dead,
+ * Restarts all three static pods, or only one, once the kubelet notices that their files changed (within 20 s). While it is dead,
  * the old pods keep running.
  */
-export function restartStaticPods(world: World, machine: SimMachine): void {
+export function restartStaticPods(world: World, machine: SimMachine, pods: StaticPods = 'all'): void {
   const { plane } = machine;
-  if (plane === undefined || plane.podsDue) return;
-  plane.podsDue = true;
+  if (plane === undefined) return;
+  const wasDue = plane.podsDue;
+  plane.podsDue = wasDue === 'all' ? wasDue : pods;
+  if (wasDue) return;
   later(world, machine, world.timing.staticPodPoll, () => {
+    const due = plane.podsDue || pods;
     plane.podsDue = false;
     if (!machine.kubelet.isRunning && !machine.kubelet.isStarting) {
-      restartStaticPods(world, machine);
+      restartStaticPods(world, machine, due);
       return;
     }
-    stopPods(machine);
+    stopPods(machine, due);
     endpointsChanged(world, machine);
     world.trace(`${machine.name} static pods stopped`);
-    later(world, machine, world.timing.podStop, () => startPods(world, machine));
+    later(world, machine, world.timing.podStop, () => startPods(world, machine, due));
   });
 }
 
-function stopPods({ plane, podsReady }: SimMachine): void {
-  for (const process of plane === undefined ? [] : [plane.apiServer, plane.controllerManager, plane.scheduler]) {
+function stopPods({ plane, podsReady }: SimMachine, pods: StaticPods = 'all'): void {
+  const processes = plane === undefined ? [] : [plane.apiServer, plane.controllerManager, plane.scheduler];
+  for (const process of pods === 'all' ? processes : processes.slice(0, 1)) {
     process.isRunning = false;
     process.readyAt = Number.POSITIVE_INFINITY;
   }
   if (plane !== undefined) plane.apiServer.pod = undefined;
-  for (const name of Object.keys(podsReady)) podsReady[name] = false;
+  for (const name of Object.keys(podsReady)) if (pods === 'all' || name === pods) podsReady[name] = false;
 }
 
-function startPods(world: World, machine: SimMachine): void {
+function startPods(world: World, machine: SimMachine, pods: StaticPods = 'all'): void {
   const { plane } = machine;
   // Do nothing if the static pods already exist. A boot and a config applied during that boot may both call this.
   if (plane === undefined || plane.apiServer.pod !== undefined) return;
   if (!machine.kubelet.isRunning) {
-    later(world, machine, [1_000, 1_000], () => startPods(world, machine));
+    later(world, machine, [1_000, 1_000], () => startPods(world, machine, pods));
     return;
   }
   const random = world.random(`${machine.name}/pods/${machine.boot}/${plane.apiServer.instance}`);
   startApiServer(world, machine, random);
   plane.apiServer.pod = plane.apiServer.instance;
+  if (pods !== 'all' && plane.scheduler.isRunning) return;
   for (const process of [plane.controllerManager, plane.scheduler]) startProcess(world, process, random);
   plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
   world.trace(`${machine.name} static pods started`);
