@@ -4,7 +4,7 @@ import type { Actor } from '../act/actor.ts';
 
 /**
  * Records the control planes' boot IDs when an etcd CA rotation is aborted. Their etcd may have loaded the abandoned
- * CA, so `ichor config apply` must reboot them. Idempotent.
+ * CA, so `ichor config apply` must reboot them, unless Talos has restarted it with the CAs of its config. Idempotent.
  */
 export async function rememberAbandoned({ ports, observed }: Actor): Promise<void> {
   const { operation, machines } = observed.observation;
@@ -12,7 +12,7 @@ export async function rememberAbandoned({ ports, observed }: Actor): Promise<voi
   const { applied } = rolloutOf(operation.status);
   // A node that cannot be read may still be in the boot in which it got its last config.
   const boots = machines
-    .filter(({ role }) => role !== 'worker')
+    .filter(({ role, talos }) => role !== 'worker' && !(talos.known && talos.value.etcdRestart?.isConfirmed))
     .flatMap(({ name, talos }) =>
       talos.known ? talos.value.bootId : (applied.find(({ machine }) => machine === name)?.bootID ?? []),
     );

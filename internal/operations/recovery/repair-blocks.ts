@@ -1,4 +1,5 @@
 import { createIdentities } from '../../engine/index.ts';
+import { reportsEtcdCas } from '../../rotation/reboot/need.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { drainWarnings } from '../plan/drain-warnings.ts';
 import type { ApplyPlan, RepairPorts } from './plan-repair.ts';
@@ -8,7 +9,11 @@ export async function repairBlocks(ports: RepairPorts, plan: ApplyPlan): Promise
   const { observation, drift, rebootRequired, spec, next, blocked } = plan;
   const nodes = new Set([
     ...rebootRequired,
-    ...drift.flatMap((each) => (each.target === 'etcd' ? (each.machine ?? []) : [])),
+    ...observation.machines
+      .filter(
+        (node) => !reportsEtcdCas(node) && drift.some((each) => each.target === 'etcd' && each.machine === node.name),
+      )
+      .map(({ name }) => name),
   ]);
   if (next === undefined || blocked || spec.repair?.skipReboots || nodes.size === 0) return [];
   using view = createClusterView(ports);

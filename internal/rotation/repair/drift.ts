@@ -4,6 +4,7 @@ import { isKnown, type KnownMachine } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { SIGNER } from '../keys/targets.ts';
 import type { HeldSecret } from '../leaks.ts';
+import { reportsEtcdCas } from '../reboot/need.ts';
 import { type Drift, repairOf, type Seen } from './model.ts';
 
 /** A revoked CA on a node. */
@@ -75,14 +76,17 @@ export function upheldAmong(seen: Seen, bundle: readonly HeldSecret[]): readonly
   return bundle.filter(({ target }) => drifted.includes(target) && !unproved.includes(target));
 }
 
-/** The control planes whose running etcd may trust a revoked CA beside the current one. */
+/**
+ * The control planes whose running etcd may trust a revoked CA beside the current one. Where Talos restarts
+ * etcd itself, the repaired config is enough.
+ */
 export function needingReboot(seen: Seen): KnownMachine[] {
   return seen.observation.machines.filter(isKnown).filter((machine) => {
     const { bootId, pki } = machine.talos.value;
     const trustsBoth =
       HELD_CAS.etcd(pki).includes(repairOf(seen).current.etcd) &&
       pki.etcdTrusted.some((ca) => repairOf(seen).revoked.has(ca));
-    return trustsBoth || repairOf(seen).record.rebootRequired.includes(bootId);
+    return (trustsBoth && !reportsEtcdCas(machine)) || repairOf(seen).record.rebootRequired.includes(bootId);
   });
 }
 
