@@ -13,7 +13,7 @@ export const STORAGE_REASONS = {
   ObjectChanged:
     'An admission webhook changed an object although its dry run did not, so Ichor stopped rewriting. Check the object, exempt Ichor from the webhook, and resume. In the controller, pause and resume the operation.',
   EtcdSpaceLow:
-    'Each rewritten object adds a copy to etcd until the next compaction, and etcd refuses all writes at its quota. Delete data that you no longer need, or raise quota-backend-bytes in cluster.etcd.extraArgs and reboot the control planes one at a time.',
+    'Each rewritten object adds a copy to etcd until the next compaction, and etcd refuses all writes at its quota. Delete data that you no longer need, or raise quota-backend-bytes in extraArgs: under cluster.etcd if the config has that field, and otherwise in an EtcdMemberConfig document. Change one control plane at a time, and wait until etcd is healthy. From Talos 1.15, the apply restarts etcd. Before that, reboot the node.',
   CompactingEtcd:
     'Old revisions are being removed from etcd. Without a direct route to port 2379, Ichor waits for the API servers to do that, which takes up to 12 minutes by default. If it does not finish, open that port or compact etcd yourself.',
   DefragmentingEtcd: 'The etcd members are being defragmented, one at a time.',

@@ -42,7 +42,7 @@ export const REASONS = {
   MachineInMaintenance:
     'The node is in maintenance mode. Give it a config, or remove it. During a rotation, prepare that config with ichor operation join-config; otherwise generate it from the current bundle.',
   MachineListIncomplete:
-    'If no API server answers, check the route, VPN or proxy between Ichor and the cluster, and then the control planes. If Kubernetes, etcd and discovery list different nodes, wait, or remove the nodes that no longer exist. Ichor cannot rotate a node without a Node object (skipNodeRegistration): let it register, or remove it from the cluster.',
+    'If no API server answers, check the route, VPN or proxy between Ichor and the cluster, and then the control planes. If Kubernetes, etcd and discovery list different nodes, wait, or remove the nodes that no longer exist. Ichor cannot rotate a machine without a Node, such as a worker without Kubernetes or with skipNodeRegistration. An excluded one keeps the old secrets. After a new Talos CA or token it loses its Talos API, and must be reset at its console.',
   KubernetesUnknown:
     'No Kubernetes API server is reachable. Check the route, VPN or proxy between Ichor and the cluster, and then the control planes. The rotation continues when one responds.',
   // Reasons from the health checks before a node is changed.

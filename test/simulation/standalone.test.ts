@@ -11,9 +11,10 @@ describe('a worker whose kubelet does not register (skipNodeRegistration)', () =
 
     expect([result.end, status?.stage, status?.reason]).toEqual(['blocked', 'Pending', 'MachineListIncomplete']);
     expect(status?.message).toBe(
-      'discovery lists cluster members without a Node: w2 (10.5.1.5); expected a Node for every machine, ' +
-        'because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping',
+      'discovery lists cluster members without a Node: w2 (10.5.1.5); ' +
+        'Ichor cannot rotate such a machine, for example a worker without Kubernetes or with skipNodeRegistration',
     );
+    expect(status?.remedies?.map(({ description }) => description).join()).toContain('must be reset at its console');
     expect(result.calls).toEqual(['store status']);
     expect(result.violations).toEqual([]);
   });

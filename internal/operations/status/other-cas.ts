@@ -61,7 +61,11 @@ function removal(target: CaTarget, trusting: readonly KnownMachine[]): string {
   const planes = trusting.filter(({ role }) => role !== 'worker');
   const groups = (target === 'kubernetes' ? [workers, planes] : [planes, workers]).filter((each) => each.length > 0);
   const order = groups.map(namesOf).join(', and then from ');
-  return `If it is not needed, remove it from ${order}, starting with: talosctl edit machineconfig -n ${groups[0]?.[0]?.address}`;
+  const care =
+    target === 'etcd'
+      ? 'It is in acceptedCAs of EtcdCAConfig. Each change restarts etcd, so change one node at a time, and wait until etcd is healthy. '
+      : '';
+  return `${care}If it is not needed, remove it from ${order}, starting with: talosctl edit machineconfig -n ${groups[0]?.[0]?.address}`;
 }
 
 function namesOf(nodes: readonly { readonly name: string }[]): string {

@@ -64,7 +64,7 @@ function withoutNode(context: Context): string[] {
   const { unlisted } = context.observation;
   if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return [];
   const then =
-    'A machine without a Node object (machine.kubelet.skipNodeRegistration) is not rotated, and loses access in Dropping.';
+    'A machine without a Node, such as a worker without Kubernetes, is not rotated, and loses access in Dropping.';
   if (!unlisted.known) return [`Cannot check for machines without a Node: ${unlisted.message}. ${then}`];
   const silent = unlisted.value.filter(({ answers }) => !answers);
   if (silent.length === 0) return [];

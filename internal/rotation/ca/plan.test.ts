@@ -348,7 +348,7 @@ describe('the downtime in the plan of a CA rotation', () => {
 
 describe('the warnings in a plan', () => {
   const cutOff =
-    'A machine without a Node object (machine.kubelet.skipNodeRegistration) is not rotated, and loses access in Dropping.';
+    'A machine without a Node, such as a worker without Kubernetes, is not rotated, and loses access in Dropping.';
 
   it('say that machines without a Node cannot be detected if discovery does not list every known node', () => {
     const unlisted = {

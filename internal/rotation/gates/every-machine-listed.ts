@@ -18,6 +18,6 @@ export function everyMachineListed(context: Context): Blocker | undefined {
   const found = unlistedWorkers(context.observation).filter((each) => !isExcluded(operation, each));
   if (found.length === 0) return undefined;
   const names = found.map(({ name, address }) => `${name} (${address})`).join(', ');
-  const message = `discovery lists cluster members without a Node: ${names}; expected a Node for every machine, because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping`;
+  const message = `discovery lists cluster members without a Node: ${names}; Ichor cannot rotate such a machine, for example a worker without Kubernetes or with skipNodeRegistration`;
   return { reason: 'MachineListIncomplete', message };
 }

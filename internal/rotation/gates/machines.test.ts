@@ -67,8 +67,8 @@ describe('everyMachineListed, the gate that requires a Node for every machine in
     expect(everyMachineListed(context({ unlisted }))).toEqual({
       reason: 'MachineListIncomplete',
       message:
-        'discovery lists cluster members without a Node: w9 (10.0.0.9), w8 (10.0.0.8); expected a Node for every machine, ' +
-        'because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping',
+        'discovery lists cluster members without a Node: w9 (10.0.0.9), w8 (10.0.0.8); ' +
+        'Ichor cannot rotate such a machine, for example a worker without Kubernetes or with skipNodeRegistration',
     });
   });
 

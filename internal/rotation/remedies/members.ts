@@ -1,4 +1,4 @@
-import { CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { CLAUSES, isRepair, type Remedy, TALOS_API_TARGETS, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
 import { remainsOf } from '../membership/retire.ts';
@@ -48,7 +48,11 @@ export function forUnlisted(context: Context): Remedy[] {
   const { observation } = context;
   const found = unlistedWorkers(observation).find((each) => !isExcluded(observation.operation, each));
   if (found === undefined) return [];
-  return [exclude(context, found.name, `If ${found.name} is a worker, continue without it. It keeps the old secrets.`)];
+  const cost = targetsOfOperation(observation.operation).some((target) => TALOS_API_TARGETS.includes(target))
+    ? ' It then loses its Talos API and must be reset at its console.'
+    : '';
+  const description = `If ${found.name} is a worker, continue without it. It keeps the old secrets.${cost}`;
+  return [exclude(context, found.name, description)];
 }
 
 /** The remedies for a control plane that is lost for good. */

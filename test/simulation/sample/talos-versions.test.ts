@@ -59,6 +59,44 @@ describe('a rotation of the etcd CA on Talos 1.15', () => {
   });
 });
 
+describe('a change of the etcd CAs by hand on Talos 1.15', () => {
+  async function withExtraCa() {
+    const cluster = await aCluster(3, NEXT);
+    const node = cluster.world.find('cp1');
+    const listed = `kind: EtcdCAConfig\nacceptedCAs: [${JSON.stringify(mint.ca('etcd', 1).certificate.pem)}]`;
+    storeConfiguration(cluster.world, node, node.config.replace('kind: EtcdCAConfig', listed), { staged: false });
+    return {
+      ...cluster,
+      node,
+      running: () => [node.plane.apiServer, node.plane.scheduler].map((each) => each.isRunning),
+    };
+  }
+
+  it('restarts only etcd and kube-apiserver, which the advice for removing that CA mentions', async () => {
+    const { node, sleep, ichor } = await withExtraCa();
+    const instances = () => ['etcd', 'apiServer', 'scheduler'].map((name) => node.plane[name].instance);
+    const before = instances();
+
+    await sleep(90_000);
+
+    expect(instances().map((each, index) => each - before[index])).toEqual([1, 1, 0]);
+    expect(exited(await ichor('cluster status')).replaceAll(/\s+/g, ' ')).toMatch(/EtcdCAConfig.*one node at a time/);
+  });
+
+  it('takes the static pods away while etcd stays down', async () => {
+    const { node, sleep, running } = await withExtraCa();
+    while (node.plane.etcd.isRunning) await sleep(100);
+    node.stoppedByConfig = 'etcd';
+
+    await sleep(90_000);
+    expect(running()).toEqual([false, false]);
+    node.stoppedByConfig = undefined;
+    await sleep(90_000);
+
+    expect(running()).toEqual([true, true]);
+  });
+});
+
 describe('a node with NTS', () => {
   it('is not rebooted while NTS fails, although plain NTP works', async () => {
     const cluster = await aCluster(1);
