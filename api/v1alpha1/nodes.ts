@@ -57,6 +57,7 @@ export const NODE_SPEC_FIELDS = {
 /** Status fields about what a reboot does to storage and workloads. */
 export const REBOOT_STATUS_FIELDS = {
   certainReboots: z.array(z.string()).optional(),
+  guestStopSeconds: z.int().positive().optional(),
   nextReboot: z
     .strictObject({
       machine: z.string(),
@@ -130,6 +131,8 @@ export const NODE_DESCRIPTIONS = {
     'The excluded workers that were behind at the end of the last stage, and those whose Node vanished in a reboot.',
   'status.caRotation.certainReboots':
     'The control planes whose reboots were certain at the start, if Talos restarts etcd on any. A reboot of another one waits while it would erase data.',
+  'status.caRotation.guestStopSeconds':
+    "How much longer the current reboot may take, because Talos first stops the node's virtual machines and containers.",
   'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',
   'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
   'status.caRotation.takenDown': 'The workloads that the current drain has moved, and waits for.',

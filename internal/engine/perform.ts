@@ -145,6 +145,7 @@ const REBOOT_MARKER_GONE: StatusPatch = {
   etcdRebooting: undefined,
   etcdRebootBootID: undefined,
   etcdRebootSince: undefined,
+  guestStopSeconds: undefined,
 };
 
 /** Restores the status fields that an action's mark has changed. */

@@ -1,4 +1,5 @@
 import type { CaTarget, OperationStage, TalosOperation, Target } from '../../api/v1alpha1/index.ts';
+import type { Guests } from '../../pkg/machineconfig/guests.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
@@ -171,6 +172,7 @@ export interface TalosReading extends SavedConfigReading {
   readonly usesServerTlsBootstrap?: true;
   /** Its config gives pods access to the Talos API, so a control plane runs Talos's ServiceAccount controller. */
   readonly podsHaveTalosAccess?: true;
+  readonly guests?: Guests;
 }
 
 /** The Talos virtual IPs of one control plane. */

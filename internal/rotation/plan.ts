@@ -25,6 +25,7 @@ import { setAsideWarnings } from './membership/exclusions.ts';
 import { concernsWorkers } from './membership/participation.ts';
 import { type Note, notes } from './notes.ts';
 import type { Observation } from './observation.ts';
+import { guestNotes } from './reboot/guests.ts';
 import { mayReboot } from './reboot/need.ts';
 import { type SourceFacts, sourceFacts } from './source/plan.ts';
 import { stagesFor } from './stages.ts';
@@ -92,6 +93,7 @@ export function planFor(observation: Observation, settings: Context['settings'],
         worker: restartsEveryKubelet(context, joinRestarts),
       }),
       ...(ca ? caNotes(context) : []),
+      ...guestNotes(context),
       ...(keys?.notes ?? []),
       ...(join?.notes ?? []),
     ],

@@ -884,6 +884,11 @@ spec:
                       type: array
                       items:
                         type: string
+                    guestStopSeconds:
+                      description: How much longer the current reboot may take, because Talos first stops the node's virtual machines and containers.
+                      type: integer
+                      minimum: 0
+                      exclusiveMinimum: true
                     nextReboot:
                       description: The latest node whose storage and workloads were checked before its reboot.
                       type: object

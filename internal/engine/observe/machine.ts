@@ -144,6 +144,7 @@ async function readTalos(
     ...(isPlane && isHostOf(machine, read.endpointHost) && { isClusterEndpoint: true }),
     ...(usesServerTlsBootstrap(text) && { usesServerTlsBootstrap: true }),
     ...(read.podsHaveTalosAccess && { podsHaveTalosAccess: true }),
+    ...(read.guests && { guests: read.guests }),
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),

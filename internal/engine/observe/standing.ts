@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
+import { type Guests, readGuests } from '../../../pkg/machineconfig/guests.ts';
 import {
   type CaView,
   isOmniEndpoint,
@@ -33,6 +34,7 @@ export interface ReadConfig {
   readonly shutdownDelayMs: number;
   readonly virtualIps: readonly VirtualIp[];
   readonly podsHaveTalosAccess: boolean;
+  readonly guests: Guests | undefined;
   readonly cluster: ClusterNames;
   /** The host of the cluster endpoint. */
   readonly endpointHost?: string;
@@ -91,6 +93,7 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
         shutdownDelayMs: readShutdownDelayMs(config),
         virtualIps: readVirtualIps(config),
         podsHaveTalosAccess: givesPodsTalosAccess(config),
+        guests: readGuests(config),
       };
       known.set(key, read);
       const [oldest] = known.keys();
@@ -103,7 +106,7 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
 function readOf(
   config: OpenMachineConfig,
   expected: Expected,
-): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps' | 'podsHaveTalosAccess'> {
+): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps' | 'podsHaveTalosAccess' | 'guests'> {
   const { problems, apiServerPort, clusterName, endpoint, etcd, unfitFor, role } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;

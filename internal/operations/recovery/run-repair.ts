@@ -136,6 +136,7 @@ function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
       (kind === 'wait' && (reason === 'AwaitingStorage' || reason === 'DrainingControlPlane'));
     if (isPatient || (kind === 'act' && !steps.has(step))) progressAt = clock.monotonic();
     if (kind === 'act') steps.add(step);
-    return clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs;
+    const { guestStopSeconds = 0 } = operation.status.caRotation;
+    return clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs + guestStopSeconds * 1_000;
   };
 }

@@ -17,6 +17,7 @@ const GONE = {
   etcdRebooting: undefined,
   etcdRebootBootID: undefined,
   etcdRebootSince: undefined,
+  guestStopSeconds: undefined,
   etcdDraining: undefined,
   drainStartedAt: undefined,
   drainCutoff: undefined,
@@ -98,6 +99,17 @@ describe('the rotation, while a control plane reboots,', () => {
       message: 'cp2 is rebooting: it is not in the node list',
       recheckAfterMs: 1500,
     });
+  });
+
+  it("allows for the time in which Talos stops the node's guests", () => {
+    const decidedAt = (seconds, cp2) => decide(asked(seconds, cp2, { status: { guestStopSeconds: 900 } }));
+    const stopping = { talos: { kubelet: { running: false, healthy: false } }, apiServer: 'connection refused' };
+
+    expect(decidedAt(1_190, stopping)).toMatchObject({ kind: 'wait', message: 'cp2 still reports boot boot-1' });
+    expect(decidedAt(2_100, { unknown: 'unreachable' }).kind).toBe('wait');
+    expect(decidedAt(2_101, { unknown: 'unreachable' }).message).toContain('within 35 minutes');
+    // A running kubelet shows that the request was lost.
+    expect(decidedAt(320, {}).effect).toEqual({ kind: 'reboot', machine: 'cp2' });
   });
 
   it('blocks if the node is still unreachable after twenty minutes', () => {

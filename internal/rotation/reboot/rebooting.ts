@@ -29,6 +29,7 @@ const MARKER_GONE: StatusPatch = {
   etcdRebooting: undefined,
   etcdRebootBootID: undefined,
   etcdRebootSince: undefined,
+  guestStopSeconds: undefined,
 };
 
 /**
@@ -73,14 +74,23 @@ function whyAway(machine: MachineObservation): Blocker | undefined {
  */
 function isOverdue(context: Context): boolean {
   const { etcdRebootSince, etcdRestartedAt } = context.status;
-  return elapsedSince(context, etcdRebootSince ?? etcdRestartedAt) > context.settings.rebootDeadlineMs;
+  return elapsedSince(context, etcdRebootSince ?? etcdRestartedAt) > deadlineMs(context);
+}
+
+function deadlineMs({ settings, status }: Context): number {
+  return settings.rebootDeadlineMs + (status.guestStopSeconds ?? 0) * 1_000;
+}
+
+/** When to request the reboot again. A shutdown begins by stopping the kubelet, and then waits for the guests. */
+function retryMs({ settings, status }: Context, { talos }: KnownMachine): number {
+  return settings.rebootRetryMs + (talos.value.kubelet.running ? 0 : (status.guestStopSeconds ?? 0) * 1_000);
 }
 
 function away(context: Context, name: string, why: Blocker | undefined): Decision {
   // A node that answers with an unknown certificate, or in maintenance mode, has finished booting.
   if (why !== undefined && why.reason !== 'MachineUnknown') return hold(context, why);
   const message = `${name} is rebooting: ${why?.message ?? 'it is not in the node list'}`;
-  const minutes = Math.round(context.settings.rebootDeadlineMs / 60_000);
+  const minutes = Math.round(deadlineMs(context) / 60_000);
   return isOverdue(context)
     ? blockedBy({ reason: 'RebootOverdue', message: `${message}; expected it back within ${minutes} minutes` })
     : waitFor({ reason: 'RebootingEtcd', message, ...(why?.machines && { machines: why.machines }) });
@@ -95,11 +105,11 @@ function wasAskedAgain({ status }: Context): boolean {
 }
 
 /** The request may never have left a process that was killed, so the wait says when it is sent again. */
-function shutdownText(context: Context, { name }: KnownMachine): string {
-  const { status, settings, observation } = context;
-  const waiting = `waiting for ${name} to shut down`;
+function shutdownText(context: Context, machine: KnownMachine): string {
+  const { status, observation } = context;
+  const waiting = `waiting for ${machine.name} to shut down`;
   const askedAt = Date.parse(status.etcdRestartedAt ?? '');
-  const dueAt = askedAt + settings.rebootRetryMs;
+  const dueAt = askedAt + retryMs(context, machine);
   const blocksFirst = wasAskedAgain(context) && isOverdue({ ...context, observation: { ...observation, now: dueAt } });
   if (Number.isNaN(dueAt) || blocksFirst || observation.operation.spec.paused) return waiting;
   return `${waiting}; Ichor will request the reboot again after ${clockText(dueAt)}`;
@@ -111,7 +121,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   if (isOverdue(context) && wasAskedAgain(context)) {
     return blockedBy({ reason: 'RebootOverdue', message: `${message}; expected another one` });
   }
-  if (settledSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
+  if (settledSince(context, context.status.etcdRestartedAt) < retryMs(context, machine)) {
     return waitFor({ reason: 'RebootingEtcd', message, awaits: shutdownText(context, machine) });
   }
   if (context.observation.operation.spec.paused) {

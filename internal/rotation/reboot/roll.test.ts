@@ -99,6 +99,14 @@ describe('the planned reboot of a control plane', () => {
     });
   });
 
+  it('records how long Talos may wait for the guests of the node', () => {
+    const guests = { virtualMachines: ['router'], containers: ['dns'], tmpfsVolumes: [] };
+
+    const { mark } = decide(draining(10, { leader: 'cp3', except: { cp1: { ...OURS, talos: { guests } } } }));
+
+    expect(mark).toMatchObject({ etcdRebooting: 'cp1', guestStopSeconds: 900 });
+  });
+
   it('goes ahead if the node is still the etcd leader after one attempt to transfer leadership', () => {
     expect(decide(draining(10, { leader: 'cp1', status: { etcdForfeited: 'cp1' } }))).toMatchObject({
       effect: { kind: 'reboot', machine: 'cp1' },

@@ -16,6 +16,7 @@ import { holdsVirtualIp } from '../virtual-ip.ts';
 import { clearance } from './clearance.ts';
 import { evacuate } from './evacuation.ts';
 import { gatherEvidence, loadsByReboot, whyNotSpared } from './evidence.ts';
+import { guestSeconds } from './guests.ts';
 import { rebootNeedOf } from './need.ts';
 import { lastRebootUndone, withReadiness } from './readiness.ts';
 
@@ -122,6 +123,7 @@ function reboot(context: Context, machine: KnownMachine): Decision {
     etcdRebootBootID: machine.talos.value.bootId,
     etcdRestartedAt: timestamp(context),
     etcdRebootSince: timestamp(context),
+    ...(guestSeconds(machine) > 0 && { guestStopSeconds: guestSeconds(machine) }),
   };
   return act(rebootEffect(context, machine), 'RebootingEtcd', `${machine.name}: rebooting ${why}`, { mark });
 }

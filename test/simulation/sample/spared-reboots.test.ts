@@ -4,9 +4,15 @@ import { PROMETHEUS } from '../applications/builders.ts';
 import { aDesk, aManagedSite } from '../applications/desk.ts';
 import { giveUp } from '../applications/hands.ts';
 import { podsToGiveUp } from '../applications/printed.ts';
+import { aCaCluster } from './ca-cluster.ts';
+import { exited } from './cli-cluster.ts';
 
 const ETCD = '--only etcd';
 const ACCESS = '---\napiVersion: v1alpha1\nkind: KubeTalosAPIAccessConfig\nallowedRoles: [os:reader]\n';
+const GUESTS = [
+  '---\napiVersion: v1alpha1\nkind: VirtualMachineConfig\nname: router\npowerState: running\n',
+  '---\napiVersion: v1alpha1\nkind: UserVolumeConfig\nname: ram\nvolumeType: tmpfs\n',
+].join('');
 
 /** Puts a site on Talos 1.15, and counts the reboots of its control planes. */
 function upgraded<T extends { site }>(view: T) {
@@ -93,6 +99,19 @@ describe('a rotation of the etcd CA on Talos 1.15', () => {
     expect(text.replaceAll(/\s+/g, ' ')).toContain('it reboots that node, which erases its emptyDirs');
   });
 
+  it('names the guests that a reboot stops', async () => {
+    const desk = upgraded(await aDesk('1+0', []));
+    const node = desk.world.find('cp1');
+    storeConfiguration(desk.world, node, node.config + GUESTS, { staged: false });
+
+    const spared = await desk.ichor(`cluster rotate ${ETCD} --dry-run`);
+    const { code, text } = await desk.rotate(`${ETCD} --reboots always`);
+
+    expect(spared.text).not.toContain('router');
+    expect(code, text).toBe(0);
+    expect(text).toMatch(/virtual machines of Talos: router on cp1[\s\S]*tmpfs volumes: ram on cp1/);
+  });
+
   it('holds it as a TalosOperation too, also when the owner changes to Always', async () => {
     const managed = upgraded(await aManagedSite('1+1', [{ ...PROMETHEUS, placement: 'pinned' }]));
     await managed.create({ rotation: { targets: ['etcd'] } });
@@ -102,5 +121,28 @@ describe('a rotation of the etcd CA on Talos 1.15', () => {
     const held = await managed.until(({ reason, stage }) => reason === 'RebootErasesData' || stage === 'Done');
 
     expect([held.reason, managed.reboots()], held.message).toEqual(['RebootErasesData', [0]]);
+  });
+});
+
+describe('the etcd CA of an aborted rotation on Talos 1.15', () => {
+  it.each([
+    ['after the abort', false],
+    ['in a repair, if a config brings it back', true],
+  ])('is unloaded without a reboot %s', async (_when, isBack) => {
+    const cluster = await aCaCluster(3, { talosVersion: '1.15.0', shape: 'typed-etcd' });
+    const { world } = cluster;
+    exited(await cluster.run('cluster rotate --only etcd,talos --yes'), 'handoff');
+    const { config } = world.find('cp2');
+    exited(await cluster.run('operation abort --yes'));
+    if (isBack) {
+      storeConfiguration(world, world.find('cp2'), config, { staged: false });
+      await cluster.sleep(90_000);
+      expect(world.find('cp2').plane.etcd.pool).toHaveLength(2);
+    }
+
+    exited(await cluster.run('config apply --yes'));
+
+    exited(await cluster.run('cluster status --check --expiry-days 0'));
+    expect(world.planes().map(({ boot, plane }) => [boot, plane.etcd.pool.length])).toEqual(Array(3).fill([1, 1]));
   });
 });
