@@ -12,6 +12,7 @@ import {
 } from '../rotation/decision.ts';
 import { LONG_EFFECTS } from '../rotation/keys/effects.ts';
 import type { Observation } from '../rotation/observation.ts';
+import { isLeakResponse } from '../rotation/queue.ts';
 import { CALL_DEADLINE_MS } from '../rotation/quiescence.ts';
 import { writeEvidence } from '../store/evidence.ts';
 import { act } from './act/act.ts';
@@ -21,6 +22,7 @@ import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { OldSecretError } from './act/guard.ts';
 import { failurePrefix, storedFailures } from './failures.ts';
 import { recordChanges } from './history/record.ts';
+import { leakedInBundle } from './leaks/exposure.ts';
 import type { Observed } from './observe/observe.ts';
 import { evidenceOf } from './report/evidence.ts';
 import { leftToUser } from './report/other-credentials.ts';
@@ -87,9 +89,7 @@ export async function perform(shell: Shell, { observed, decision, deadline }: Pr
   let answer: EffectResult | undefined;
   try {
     answer = (await act(actor, effect, operation.status)) ?? undefined;
-    if (effect.kind === 'enter-stage' && effect.stage === 'Done') {
-      await writeEvidence(shell.ports.store, { ...evidenceOf(observation), leftToUser: await leftToUser(actor) });
-    }
+    if (effect.kind === 'enter-stage' && effect.stage === 'Done') await recordEvidence(actor);
   } catch (error) {
     failure = error;
     outcome = outcomeOf(error);
@@ -229,4 +229,10 @@ async function audit(
 
 function machineNameOf(effect: Effect | ApiServerStop): string | undefined {
   return 'machine' in effect ? effect.machine : undefined;
+}
+
+async function recordEvidence(actor: Actor): Promise<void> {
+  const [{ store }, { observation }] = [actor.ports, actor.observed];
+  const leaked = isLeakResponse(observation.operation) ? await leakedInBundle(store).catch(() => undefined) : undefined;
+  await writeEvidence(store, { ...evidenceOf(observation), leftToUser: await leftToUser(actor), leaked });
 }

@@ -26,13 +26,22 @@ export function leakedTargets(replaced: readonly Target[]): readonly Target[] {
 }
 
 /** The entries for the secrets in `held` that have leaked. They match by fingerprint, whatever the target. */
-export function leakedAmong(
-  leaked: readonly LeakedSecret[],
+export function leakedAmong<Entry extends Pick<LeakedSecret, 'fingerprint'>>(
+  leaked: readonly Entry[],
   held: readonly Pick<HeldSecret, 'fingerprint' | 'formerly'>[],
-): LeakedSecret[] {
+): Entry[] {
   return leaked.filter(({ fingerprint }) =>
     held.some((each) => each.fingerprint === fingerprint || each.formerly === fingerprint),
   );
+}
+
+/** The targets of the secrets in `held` that are among the leaked ones. */
+export function leakedTargetsIn(
+  held: readonly HeldSecret[],
+  leaked: readonly Pick<LeakedSecret, 'fingerprint'>[],
+): Target[] {
+  const found = held.filter((secret) => leakedAmong(leaked, [secret]).length > 0);
+  return TARGETS.filter((target) => found.some((secret) => secret.target === target));
 }
 
 /** The list with today's fingerprint for each of these secrets, which is the only one that a node reports. */

@@ -20,7 +20,6 @@ import { keysOf } from './keys/context.ts';
 import { type KeyPlan, planKeys, RESTART_MS } from './keys/plan.ts';
 import { changesSigner } from './keys/targets.ts';
 import { kubeletNotes } from './kubelet-notes.ts';
-import { leakedTargets } from './leaks.ts';
 import { setAsideWarnings } from './membership/exclusions.ts';
 import { concernsWorkers } from './membership/participation.ts';
 import { type Note, notes } from './notes.ts';
@@ -122,7 +121,6 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
   const { spec } = operation;
   const targets = targetsOfOperation(operation);
   const isLeak = spec.rotation?.compromised === true;
-  const stillLeaked = isLeak ? leakedTargets(targets).filter((each) => !targets.includes(each)) : [];
   const effects = {
     changesRootCa: cas.some(({ published }) => published === 'client'),
     changesSigner: changesSigner(targets),
@@ -133,8 +131,6 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
       'risk',
       isLeak &&
         'Someone who uses the old secrets during the rotation can read the new ones. First restrict ports 50000, 50001, 6443, 2379, 2380, 2383 and 10250 to the nodes and your own addresses.',
-      stillLeaked.length > 0 &&
-        `These secrets have leaked too, and stay valid unless you have replaced them since: ${stillLeaked.join(', ')}.`,
       ...upgraderWarnings(observation),
       settings.tokenWaitLimitMs !== undefined && [
         `For rehearsals only: settle times and the wait for tokens are cut to ${settings.tokenWaitLimitMs / 1_000} s. On a real cluster, pods may get 401 until their token is renewed, extension API servers may miss the new aggregator CA, and a late API server may undo the reset of extension-apiserver-authentication.`,

@@ -51,6 +51,8 @@ const Evidence = z.object({
   externalIssuer: z.string().optional(),
   /** After a leak, what only the user can change. */
   leftToUser: z.array(z.string()).optional(),
+  /** After a leak, the targets whose leaked secret was still in the bundle. Releases up to 0.16.1 did not store them. */
+  leaked: z.array(z.string()).optional(),
 });
 
 export type Evidence = z.infer<typeof Evidence>;

@@ -30,18 +30,6 @@ describe('the text of a rotation plan', () => {
     assert.match(text, /^Plan: rotate talos, etcd\n.*\nControl planes: cp1, cp2, cp3\. Workers: w1\.\n/s);
   });
 
-  it('lists the leaked secrets that a partial rotation leaves valid', () => {
-    const observation = anObservation({ stage: 'Pending', targets: ['talos'] });
-    const spec = {
-      ...observation.operation.spec,
-      type: 'Rotation',
-      rotation: { targets: ['talos'], compromised: true },
-    };
-    const { notes } = planOf({ ...observation, operation: { ...observation.operation, spec } }, DEFAULT_SETTINGS, {});
-
-    assert.match(JSON.stringify(notes), /stay valid unless you have replaced them since: kubernetes, etcd, /);
-  });
-
   it('shows the steps and the checks only with --verbose', () => {
     const text = planFor({ targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] }, false);
 

@@ -2,7 +2,14 @@ import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { mergeChanges } from '../../rotation/history/changes.ts';
 import { missedLeaks } from '../../rotation/history/leak-order.ts';
-import { type HeldSecret, isListed, leakedAmong, mergeLeaks, withCurrentFingerprints } from '../../rotation/leaks.ts';
+import {
+  type HeldSecret,
+  isListed,
+  leakedAmong,
+  leakedTargetsIn,
+  mergeLeaks,
+  withCurrentFingerprints,
+} from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type HistoryStore, readChanges } from '../../store/changes.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
@@ -57,6 +64,11 @@ export async function knownLeaks(
   if (open.every(({ target }) => isListed({ leaked, bundle }, target))) return leaked;
   const history = mergeChanges(await readChanges(store, 'without-archive'), await publishedIn(session, machines));
   return mergeLeaks(leaked, missedLeaks({ leaked, bundle, history }));
+}
+
+/** The targets whose secret in the bundle is on the store's list. */
+export async function leakedInBundle(store: HistoryStore): Promise<Target[]> {
+  return leakedTargetsIn(secretsInBundle((await store.readState()).bundle), await readLeaks(store));
 }
 
 /** Finds the leaked secrets in the configs of the observed nodes. */

@@ -30,7 +30,6 @@ import { plannedRestarts, totalOf } from '../../rotation/workloads/estimate.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { plannedHold } from '../../rotation/workloads/switch-hold.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
-import { readLeaks } from '../../store/leaked-secrets.ts';
 import { admit } from '../admission/admit.ts';
 import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
 import type { Refusal, Rotate } from '../admission/move.ts';
@@ -270,7 +269,7 @@ async function findingsFor(
   );
   const found = [
     // Admission reports a list of leaks that cannot be read.
-    ...leakNote(operation, bundle, await readLeaks(store).catch(() => [])),
+    ...(await leakNote({ store, view, clock }, operation, machines).catch(() => [])),
     ...(await readerNotes(store, operation.spec)),
     ...backupNote(plan, lastBackupAt, clock.now()),
     ...notes('risk', ...expiryWarnings(bundle, clock.now())),

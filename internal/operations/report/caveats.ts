@@ -33,6 +33,7 @@ export function caveatsOf(evidence: Evidence): Caveat[] {
   const targets = evidence.replaced.map(({ target }) => target);
   const untouched = TARGETS.filter((target) => !targets.includes(target));
   const isAfterLeak = evidence.leftToUser !== undefined;
+  const leavesLeak = isAfterLeak && untouched.some((target) => evidence.leaked?.includes(target) ?? true);
   return [
     ...evidence.probes
       .filter(({ outcome }) => outcome !== 'refused')
@@ -46,7 +47,7 @@ export function caveatsOf(evidence: Evidence): Caveat[] {
     ...targets.flatMap((target) => LIMITS[target] ?? []).map(standing),
     ...(untouched.length === 0
       ? []
-      : [{ text: `Not rotated by this operation: ${untouched.join(', ')}.`, isStanding: !isAfterLeak }]),
+      : [{ text: `Not rotated by this operation: ${untouched.join(', ')}.`, isStanding: !leavesLeak }]),
     standing('Copies of the old keys, such as archives and backups, were not located or destroyed.'),
     standing('The requester is read from an annotation that anyone who can edit the operation can set.'),
   ];

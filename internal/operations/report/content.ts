@@ -15,7 +15,7 @@ export interface ReportHeader {
 }
 
 /** The content of an audit report. docs/reference/formats.md describes the fields. */
-export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> {
+export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps' | 'leaked'> {
   readonly schemaVersion: 1;
   /** Absent in reports from before the join secrets could be rotated. */
   readonly secrets?: readonly SecretRow[];
@@ -29,7 +29,7 @@ export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> 
  * refused, and otherwise as not verified.
  */
 export function reportOf(header: ReportHeader, evidence: Evidence, audit: readonly AuditEntry[]): Report {
-  const { probes, gaps: _gaps, ...facts } = evidence;
+  const { probes, gaps: _gaps, leaked: _leaked, ...facts } = evidence;
   return {
     schemaVersion: 1,
     ...header,

@@ -180,6 +180,10 @@ describe('the content of an operation report', () => {
     await writeEvidence(store, { ...evidence, operation: 'leak', leftToUser: ['Passwords.'] });
 
     expect((await reportOn('leak')).html).toMatch(/Not verified.*Not rotated by.*Only you can change/s);
+
+    await writeEvidence(store, { ...evidence, operation: 'last', leftToUser: ['Passwords.'], leaked: [] });
+
+    expect((await reportOn('last')).html).toMatch(/Only you can change.*Not rotated by/s);
   });
 
   it("does not give the store's name as the cluster's if an earlier release recorded none", () => {
