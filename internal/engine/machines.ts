@@ -105,6 +105,11 @@ function candidates(known: readonly ListedMachine[], endpoints: readonly string[
   ];
 }
 
+/** The endpoints, in place of the Nodes that no API server lists. */
+export function standIns(endpoints: readonly string[]): ListedMachine[] {
+  return endpoints.map((address) => ({ name: address, address, role: 'controlplane', node: undefined }));
+}
+
 /** Control planes first, each group by name. */
 function sortMachines(machines: readonly ListedMachine[]): ListedMachine[] {
   return [...machines].sort((a, b) =>

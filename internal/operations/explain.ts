@@ -12,7 +12,7 @@ import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
 import { CHECK_ROUTE, isOutOfReach } from '../rotation/remedies/nodes.ts';
 import { explainedText, hasCause } from '../rotation/report-text.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { addressesOf, quorumAdvice } from './recovery/component-advice.ts';
+import { addressesOf } from './recovery/component-advice.ts';
 import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
 import { componentsDuring } from './status/components.ts';
@@ -47,12 +47,6 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
     ...choices.map(({ label, ...choice }) => ({ ...choice, description: `${label}? ${choice.description}` })),
     ...remedies,
   ];
-}
-
-/** The status's advice for a lost quorum. No Node is listed then, which looks as if no control plane answered. */
-async function forLostQuorum({ machines }: Observation, live: Live): Promise<string | undefined> {
-  const assessed = machines.length > 0 ? undefined : await assessCluster(live, live.view).catch(() => undefined);
-  return assessed && quorumAdvice(assessed.compared);
 }
 
 /** The advice for a wait while no node can be read. Nothing is then known about the list of nodes. */
@@ -121,13 +115,13 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
   try {
     const observation = await live.view.observe(await asHurried(live.store, operation));
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
-    const quorum = await forLostQuorum(observation, live);
-    const own = reportedRemedies(decision, { ...observation, quorumAdvice: quorum });
+    const own = reportedRemedies(decision, observation);
     const remedies = own && (await withStoreFirst(own, live));
     const reported = { ...decision, ...explainedText(decision, observation, own) };
-    const explanation = withFaultFirst(explain(operation, reported, remedies, observation.machines), observation);
+    const nodes = observation.endpoints ?? observation.machines;
+    const explanation = withFaultFirst(explain(operation, reported, remedies, nodes), observation);
     const isLost = remedies === undefined && hasCause(reported) && isOutOfReach(observation);
-    const advice = isLost ? (quorum ?? routeAdvice(explanation, observation)) : explanation.advice;
+    const advice = isLost ? routeAdvice(explanation, observation) : explanation.advice;
     return { explanation: { ...explanation, advice }, source: { looked: 'now' } };
   } catch (error) {
     const problem = messageOf(error);

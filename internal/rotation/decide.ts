@@ -5,6 +5,7 @@ import { discardAcknowledgement } from './ca/way-back.ts';
 import { type Context, DEFAULT_SETTINGS, firstOf, type Settings, type Step } from './context.ts';
 import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
 import { withNodeReleased } from './drain/release.ts';
+import { blamingEtcd } from './gates/etcd-down.ts';
 import { withdrawApprovals } from './membership/approvals.ts';
 import { withExcludedWorkers } from './membership/excluded-workers.ts';
 import { awaitReplacement, retire } from './membership/retire.ts';
@@ -48,7 +49,8 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const released = withNodeReleased(context, yieldToUpgrades(context, next), aborts ? 'abort' : undefined);
   // A graceful stop needs a working kubelet, which a broken control plane may lack.
   const decision = aborts && brokenPlane(context) ? released : withStopFirst(context, released);
-  return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
+  const explained = context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
+  return explained.kind === 'wait' || explained.kind === 'blocked' ? blamingEtcd(observation, explained) : explained;
 }
 
 /**

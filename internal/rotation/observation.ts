@@ -386,10 +386,10 @@ export interface Observation extends ClientObservation {
   readonly clocksDiffer?: true;
   /** Set if the call for that list timed out. */
   readonly listTimedOut?: true;
-  /** The status's advice, if a lost quorum is why no machine is listed. Only an explanation finds that out. */
-  readonly quorumAdvice?: string | undefined;
   /** Node objects that have no machine of their own. Those that block the operation also make the list incomplete. */
   readonly strayNodes?: readonly StrayNode[];
+  /** If no Node was ever listed: the machines at the endpoints. They only explain why, and no action follows from them. */
+  readonly endpoints?: readonly MachineObservation[];
   /** If `machines` has only the control planes: the other nodes that may be control planes without the label. */
   readonly unlabelled?: readonly MachineObservation[];
   /**

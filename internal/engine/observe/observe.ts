@@ -1,5 +1,5 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { isAtLeast, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, isRepair, tracksOf } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
@@ -16,12 +16,13 @@ import { keepsData } from '../../rotation/workloads/verdict.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
 import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
-import { type ListedMachine, listMachines } from '../machines.ts';
+import { type ListedMachine, listMachines, type MachineList, standIns } from '../machines.ts';
 import { changesOf, observeStore, ownersOf } from '../material.ts';
 import { clockErrorMs, createOperationTime, type OperationTime } from '../operation-time.ts';
 import type { ClusterState, Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { createSparingReader, type SparingReader } from './absent-workers.ts';
+import { withNodeNames } from './endpoint-names.ts';
 import { isEtcdClosed, observeEtcdLoaded } from './etcd-loaded.ts';
 import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
@@ -121,7 +122,8 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const state = await ports.store.readState();
   const preferNew = isAtLeast(operation.status.stage, 'Issuing');
   session.use(await input.identities.talos(state, preferNew));
-  const list = await listMachines(session, memory.machines, input.endpoints ?? (await ports.store.endpoints()));
+  const addresses = input.endpoints ?? (await ports.store.endpoints());
+  const list = await listMachines(session, memory.machines, addresses);
   memory.machines = list.machines;
   memory.strays = list.strays;
   const now = ports.clock.now();
@@ -163,6 +165,10 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const machines = memory.readyTimes(await Promise.all(inScope.map(read)));
   const suspects = list.machines.filter((each) => !inScope.includes(each) && mayLackLabel(each.name, machines));
   const unlabelled = await Promise.all(suspects.map(lookAt));
+  const endpoints = await withNodeNames(
+    session,
+    await Promise.all(standInsFor(operation, list, addresses).map(lookAt)),
+  );
   noteBoots(memory.workloads, machines);
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
   const kubernetes = await observeKubernetes({
@@ -211,6 +217,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     ...(list.clocksDiffer && { clocksDiffer: true }),
     ...(list.timedOut && { listTimedOut: true }),
     ...(list.strays.length > 0 && { strayNodes: list.strays }),
+    ...(endpoints.length > 0 && { endpoints }),
     ...(unlabelled.length > 0 && { unlabelled }),
     ...(unlisted === undefined ? {} : { unlisted }),
     ...(refusals === undefined ? {} : { refusals }),
@@ -223,6 +230,16 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     },
     lookAtProcesses: (machine) => observeProcesses(session, machine, ports.clock.now()),
   };
+}
+
+/** The endpoints to read if no Node is known. A repair reads them itself, and so does the status, which observes Done. */
+function standInsFor(
+  { spec, status }: TalosOperation,
+  list: MachineList,
+  addresses: readonly string[],
+): ListedMachine[] {
+  const isUnlisted = list.incomplete !== undefined && list.machines.length === 0;
+  return isUnlisted && !isRepair(spec) && status.stage !== 'Done' ? standIns(addresses) : [];
 }
 
 /**

@@ -23,6 +23,7 @@ import { type DocumentStore, readRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout, readReplacedKeys } from '../../store/retired-keys.ts';
 import { outlivedCa } from '../expired-cas.ts';
 import type { Identities } from '../identities.ts';
+import { standIns } from '../machines.ts';
 import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
 import type { EngineStore } from '../ports.ts';
@@ -39,7 +40,7 @@ export async function observeNodes(given: ObserveInput): Promise<Observed> {
   if (observed.machines.length > 0) return observed;
   // No API server answers. The endpoints stand in for the list of Nodes.
   const endpoints = input.endpoints ?? (await ports.store.endpoints());
-  memory.machines = endpoints.map((address) => ({ name: address, address, role: 'controlplane', node: undefined }));
+  memory.machines = standIns(endpoints);
   return observe(input, scope);
 }
 

@@ -1,4 +1,5 @@
 import { someNames } from '../../rotation/names.ts';
+import { rebootStoppedText } from '../../rotation/remedies/etcd-down.ts';
 import { adviceAimedAt } from '../../rotation/remedies/talosctl.ts';
 import type { Compared, Components } from '../status/facts.ts';
 
@@ -24,12 +25,16 @@ export function etcdAdvice(compared: Compared): string | undefined {
       ? adviceAimedAt('EtcdAlarm', anyPlane(compared))
       : `Compare talosctl -n ${anyPlane(compared)} etcd members with the control planes. Let a new one finish joining. If a member's machine is gone for good, remove the member with ${removeMember(compared)}.`;
   const nodes = addressesOf(sick, addresses);
+  const stopped = etcd.flatMap(({ node, isStopped }) =>
+    isStopped && node ? [{ name: node, address: addressesOf([node], addresses) }] : [],
+  );
   return [
     unreadPlanes.length > 0 &&
       `Make ${someNames(unreadPlanes)} reachable, because etcd needs a majority of its members.`,
     `Check etcd on ${someNames(sick)} with talosctl -n ${nodes} service etcd and talosctl -n ${nodes} logs etcd.`,
+    incomplete !== undefined && stopped.length > 0 && rebootStoppedText(stopped),
     incomplete !== undefined && 'A member is also unhealthy while most control planes are down.',
-    incomplete !== undefined && STALE_SERVICES,
+    incomplete !== undefined && stopped.length === 0 && STALE_SERVICES,
   ]
     .filter(Boolean)
     .join(' ');

@@ -2,6 +2,7 @@ import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { mayBeRestarting, mayBeRestartingEtcd } from '../../rotation/broken.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../../rotation/context.ts';
 import type { Blocker } from '../../rotation/decision.ts';
+import { hasStoppedEtcd } from '../../rotation/gates/etcd-down.ts';
 import { etcdIsWhole, memberFault } from '../../rotation/gates/etcd-is-whole.ts';
 import { wrongLabels } from '../../rotation/membership/role-labels.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
@@ -109,13 +110,14 @@ function etcdFaults(observation: Observation, asked: readonly KnownMachine[]): E
   return blocker === undefined ? [] : [{ kind: 'membership', message: blocker.message }];
 }
 
-function faultOn({ name: node, talos }: KnownMachine, { reason, message }: Blocker): EtcdFault {
+function faultOn(machine: KnownMachine, { reason, message }: Blocker): EtcdFault {
+  const { name: node, talos } = machine;
   if (reason === 'EtcdAlarm') return { kind: 'alarm', node, message };
   const { etcd, etcdService } = talos.value;
   // Talos still calls a hung etcd healthy for up to 35 seconds.
   if (etcd?.known === false && etcdService?.running && etcdService.healthy)
     return { kind: 'member', node, message: `etcd on ${node} does not report its status`, detail: etcd.message };
-  return { kind: 'member', node, message };
+  return { kind: 'member', node, message, ...(hasStoppedEtcd(machine) && { isStopped: true }) };
 }
 
 function unreadiness({ name, node, apiServer }: MachineObservation): Components['notReady'] {

@@ -29,6 +29,8 @@ export interface EtcdFault {
   readonly node?: string;
   readonly message: string;
   readonly detail?: string;
+  /** Whether the member's process does not run. */
+  readonly isStopped?: boolean;
 }
 
 /** The health of etcd, the API servers and the Nodes. */

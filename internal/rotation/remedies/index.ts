@@ -1,11 +1,13 @@
 import type { Reason, Remedies, Remedy } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { Blocker, Decision } from '../decision.ts';
+import { hasLostMajority } from '../gates/etcd-down.ts';
 import type { Observation } from '../observation.ts';
 import { abortWarning } from '../owner-steps/aborted-hand-off.ts';
 import { abandonableNow } from '../position.ts';
 import { isLeakResponse } from '../queue.ts';
 import { contextOf } from '../tracks.ts';
+import { forEtcdDown } from './etcd-down.ts';
 import { generalFix, isDraft, orElse, runAbort } from './remedy.ts';
 import { ADVISERS } from './table.ts';
 
@@ -24,11 +26,16 @@ export function remediesFor(blocker: Blocker, observation: Observation): Remedie
   return USERS_TURN.has(blocker.reason) ? remedies : [...remedies, ...abort(context, remedies)];
 }
 
-/** The remedies for an engine decision that blocks or waits for the user. Undefined for any other decision. */
+/** The remedies for an engine decision that blocks or waits for the user, or for a lost quorum. Otherwise undefined. */
 export function remediesOf(decision: Decision, observation: Observation): Remedies | undefined {
   const isUsersTurn =
     decision.kind === 'wait' && (USERS_TURN.has(decision.reason) || decision.reason === 'AwaitingClients');
-  return decision.kind === 'blocked' || isUsersTurn ? remediesFor(decision, observation) : undefined;
+  if (decision.kind === 'blocked' || isUsersTurn) return remediesFor(decision, observation);
+  const isForEtcd = decision.kind === 'wait' && decision.reason === 'EtcdNotWhole';
+  const hasStarted = observation.operation.status.stage !== 'Pending';
+  const cure =
+    isForEtcd && hasStarted && hasLostMajority(observation) ? forEtcdDown(contextOf(observation)) : undefined;
+  return cure && [cure];
 }
 
 function abort(context: Context, others: readonly Remedy[]): Remedy[] {

@@ -2,6 +2,7 @@ import { CLAUSES, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { hasStoppedEtcd } from '../gates/etcd-down.ts';
 import { reportsEarlierBoot } from '../gates/nodes-ready.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation, Observation } from '../observation.ts';
@@ -9,6 +10,7 @@ import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import { mayReboot } from '../reboot/need.ts';
 import { mayAdviseReboot, rebootCostsQuorum, runsEtcd } from '../reboot/quorum.ts';
 import { hasLasted, hasTimedOut, timeoutText } from '../timeouts.ts';
+import { forEtcdDown } from './etcd-down.ts';
 import {
   exclude,
   forReturned,
@@ -20,7 +22,7 @@ import {
   withoutControlPlane,
 } from './members.ts';
 import { fix, generalFix, runRepair } from './remedy.ts';
-import { forLostApiServer, rolledBackInVain } from './rollback.ts';
+import { forLostApiServer, mayBlameConfig, rolledBackInVain } from './rollback.ts';
 import { forUnusableTalosCa, wouldLoseTalosApi } from './talos-api.ts';
 
 export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the cluster.';
@@ -28,8 +30,8 @@ export const CHECK_ROUTE = 'Check the route, VPN or proxy between Ichor and the 
 const REACH_CONTROL_PLANE = `Ichor can read no control plane. ${CHECK_ROUTE} Then power on at least one control plane, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the endpoints in the directory's talosconfig with talosctl config endpoint, or with the controller spec.endpoints of the TalosCluster.`;
 
 /** Whether no node answers. The cause is then more likely on the way to the cluster than on every node. */
-export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boolean {
-  return machines.every(({ talos }) => !talos.known && talos.why === 'unreachable');
+export function isOutOfReach({ machines, endpoints = machines }: Pick<Observation, 'machines' | 'endpoints'>): boolean {
+  return endpoints.every(({ talos }) => !talos.known && talos.why === 'unreachable');
 }
 
 /**
@@ -38,7 +40,11 @@ export function isOutOfReach({ machines }: Pick<Observation, 'machines'>): boole
  */
 export function forHealth(context: Context, blocker: Blocker): Remedy[] {
   const safe = forCauses(context, blocker).filter((remedy) => isSafe(context, remedy));
-  return [...forUnusableTalosCa(context), ...forLostApiServer(context), ...downFirst(context, safe)];
+  const [causes, byHand] = [downFirst(context, safe), forLostApiServer(context)];
+  return [
+    ...forUnusableTalosCa(context),
+    ...(mayBlameConfig(context) ? [...byHand, ...causes] : [...causes, ...byHand]),
+  ];
 }
 
 /** The node that a remedy reboots, if any. */
@@ -67,7 +73,8 @@ function downFirst(context: Context, remedies: readonly Remedy[]): Remedy[] {
 }
 
 function forCauses(context: Context, blocker: Blocker): Remedy[] {
-  if (context.observation.machines.length === 0) return forNoNode(context);
+  const etcd = forEtcdDown(context);
+  if (context.observation.machines.length === 0) return etcd ? [etcd] : forNoNode(context);
   const strays = forStrayNode(context);
   if (strays.length > 0) return strays;
   const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
@@ -80,27 +87,19 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
     ...forStrayMembers(context),
     ...forStaleKubelets(context, blocker),
     ...rolledBack.map((machine) => reboot(context, machine, `${machine.name} is rolled back, but has not recovered. `)),
-    generalFix(context, blamingEtcd(context, blocker)),
+    etcd ?? generalFix(context, blocker),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context)
-      .filter((machine) => !rolledBack.includes(machine))
+      .filter((machine) => !rolledBack.includes(machine) && !(etcd && hasStoppedEtcd(machine)))
       .map((machine) => reboot(context, machine)),
   ];
 }
 
 function forNoNode(context: Context): Remedy[] {
-  const { listTimedOut, quorumAdvice, operation, now } = context.observation;
+  const { listTimedOut, operation, now } = context.observation;
   if (!listTimedOut || hasLasted(operation.status, now, true))
-    return [fix(quorumAdvice ?? REACH_CONTROL_PLANE), restore(context)];
-  const slow = `${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`;
-  return [fix(quorumAdvice ?? slow)];
-}
-
-/** No API server lists the Nodes while etcd is down on every control plane, so the advice is then about etcd. */
-function blamingEtcd(context: Context, blocker: Blocker): Blocker {
-  const planes = controlPlanes(context).filter(isKnown);
-  const isDown = blocker.reason === 'MachineListIncomplete' && planes.length > 0 && !planes.some(hasHealthyEtcd);
-  return isDown ? { ...blocker, reason: 'EtcdNotWhole' } : blocker;
+    return [fix(REACH_CONTROL_PLANE), restore(context)];
+  return [fix(`${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`)];
 }
 
 /** A kubelet that renews its Lease but does not correct its Node has a stale view, as after a restore of etcd. */

@@ -1,6 +1,7 @@
 import { keyTargetsOf, type Remedy, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { holdsNewCas, holdsNewKeys, isUnhealthy } from '../broken.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
+import { hasLostMajority } from '../gates/etcd-down.ts';
 import { MANUAL_ROLLBACK } from '../keys/targets.ts';
 import { someNames } from '../names.ts';
 import { isAborting } from '../position.ts';
@@ -31,6 +32,11 @@ export function forLostApiServer(context: Context): Remedy[] {
   const nodes = holders.map(hostOf).join() || 'ADDRESS';
   const description = `Ichor cannot roll back without an API server. If talosctl reaches no node either, check the route, VPN or proxy. Otherwise run talosctl -n ${nodes} edit machineconfig on ${where}, and ${edits.join('; ')}. When the API server is back, finish the abort.`;
   return [{ ...run(description, ['operation', 'abort', metadata.name]), action: 'fix' }];
+}
+
+/** Whether this operation's config may be why no API server answers. At the hand-off, every node has worked with it. */
+export function mayBlameConfig({ stage, observation }: Context): boolean {
+  return stage !== 'AwaitingCredentials' && !hasLostMajority(observation);
 }
 
 /** The unhealthy nodes that an abort has already rolled back. The abort reboots none of them itself. */

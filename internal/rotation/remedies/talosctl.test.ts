@@ -26,7 +26,10 @@ it('names the node of a block in each command, and leaves a placeholder for one 
 it.each(['EtcdNotWhole', 'MachineListIncomplete'] as const)(
   'has every etcd member checked, and no node powered on, if a lost quorum shows as %s',
   (reason) => {
-    const stopped = { talos: { etcdService: { running: false, healthy: false } } };
+    const stopped = {
+      talos: { etcdService: { running: false, healthy: false }, apiServerPort: 6443 },
+      apiServer: 'refused',
+    };
     const down = anObservation({ stage: 'Accepting', except: { cp1: stopped, cp2: stopped, cp3: stopped } });
 
     const advice = remediesFor({ reason, message: '', machines: ['cp1'] }, down).map(({ description }) => description);

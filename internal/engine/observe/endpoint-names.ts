@@ -1,8 +1,8 @@
 import { MEMBER, NODENAME } from '../../../pkg/talos/index.ts';
-import type { Session } from '../../engine/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { hostOf } from '../../rotation/remedies/talosctl.ts';
+import type { Session } from '../session.ts';
 
 const ASK_MS = 5_000;
 
