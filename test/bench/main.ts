@@ -42,9 +42,9 @@ async function small(): Promise<string> {
 }
 
 async function rotation(): Promise<string> {
-  const { DEFAULT_ROWS, measureRow } = await import('./leak/rows.ts');
+  const { DEFAULT_ROWS, measureRows } = await import('./leak/rows.ts');
   const rows: object[] = [];
-  for (const name of DEFAULT_ROWS) rows.push(await measureRow(name));
+  for (const name of DEFAULT_ROWS) rows.push(...(await measureRows([name])));
   return isJson ? toJson(rows) : rows.map((row) => `${JSON.stringify(row)}\n`).join('');
 }
 

@@ -10,6 +10,7 @@ import { checkOutRelease, type SourceEdit } from '../../support/released-ichor.t
 import { tail } from '../../support/run.ts';
 import { type TalosCluster, talosCluster } from '../../talos/cluster.ts';
 import { KUBE_PROXY_PATCH } from '../../talos/kube-proxy.ts';
+import type { Contract } from '../../talos/record.ts';
 import { createSecrets, deployRouteClients, ROUTE_PORTS } from '../../talos/workloads.ts';
 import { countClients } from '../../talos/workloads-clients.ts';
 import { timeSnapshot, workstationFor } from './far.ts';
@@ -26,6 +27,8 @@ interface Row {
   readonly command?: string;
   /** Its arguments. Without them, talosctl rotates. */
   readonly args?: readonly string[];
+  /** What talosctl rotates. By default, the Talos and Kubernetes CAs. */
+  readonly talosctl?: readonly string[];
   readonly commit?: string;
   /** An edit to Ichor's source code, to measure an alternative implementation. */
   readonly edit?: SourceEdit;
@@ -55,7 +58,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
   far: { args: LEAK, fill: 1, link: { roundTripMs: 80, megabits: 50 } },
   large: { args: ['--only', 'etcd-encryption'], fill: 10, isSingle: true },
   'two-cas': { command: 'rotate-ca', args: [] },
+  etcd: { args: ['--only', 'etcd'] },
   talosctl: {},
+  'talosctl-etcd': { talosctl: ['--etcd', '--talos=false', '--kubernetes=false'] },
 };
 
 /** The benchmark cases that run by default. The comparison with talosctl is noisy, so it runs three times. */
@@ -66,39 +71,56 @@ export const DEFAULT_ROWS: readonly string[] = [
 
 const EXAMPLE_PATCH = join(import.meta.dirname, '../../../docs/examples/graceful-api-server.yaml');
 
-/** Measures one benchmark case of `ROWS` on a fresh cluster. */
-export function measureRow(name: string): Promise<object> {
+function rowNamed(name: string): Row {
   const row = ROWS[name];
   if (row === undefined) throw new Error(`no row is called ${name}; expected one of ${Object.keys(ROWS).join(', ')}`);
+  return row;
+}
+
+/** Measures benchmark cases of `ROWS` in turn on one fresh cluster, which is set up for the first. */
+export function measureRows(names: readonly string[], contract?: Contract): Promise<object[]> {
+  const rows = names.map(rowNamed);
+  const [row] = rows;
   return takingDown(async ({ keep, signal }) => {
-    sayOnStderr(`bench: ${name}`);
+    sayOnStderr(`bench: ${names.join(', ')}`);
     const patches = { controlPlane: [KUBE_PROXY_PATCH, ...(row.isBusy ? [readFileSync(EXAMPLE_PATCH, 'utf8')] : [])] };
     await using build = await checkOutRelease(row.commit ?? 'HEAD', row.edit);
     const shape = row.isSingle
       ? { controlPlanes: 1, workers: 0 }
       : { controlPlanes: 3, workers: 1, virtualIp: row.args === LEAK };
-    const cluster = await keep(talosCluster({ ...shape, name: 'bench31', patches, signal }));
+    const cluster = await keep(talosCluster({ ...shape, name: 'bench31', contract, patches, signal }));
     if (!row.isSingle)
       await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250, readsOnce: 250 });
     await createSecrets(cluster, 50);
     if (row.fill !== undefined) await fillCluster(cluster.kubeconfigFile, row.fill);
-    await untilHealthy(cluster);
-    await using workstation = row.link && (await workstationFor(cluster, row.link));
-    const talosctlSnapshot = workstation && (await timeSnapshot(cluster, workstation).catch(String));
-    if (workstation) sayOnStderr(`bench: talosctl etcd snapshot: ${JSON.stringify(talosctlSnapshot)}`);
-    const leaked = readFileSync(cluster.secretsFile, 'utf8');
-    const program = join(build.path, 'dist', 'ichor.js');
-    const work = () => (row.args ? rotate(cluster, row, program, workstation) : rotateWithTalosctl(cluster, signal));
-    const { result, clients: pods } = row.isSingle
-      ? { result: await work(), clients: undefined }
-      : await countClients(cluster, ROUTE_PORTS, work);
-    const reboots = cluster.machines.reduce((sum, machine) => sum + machine.boots() - 1, 0);
-    const hostLoad = loadavg()[2];
-    // A check that fails gives its error in place of the list, so that the other figures are not lost.
-    const workingOldSecrets =
-      row.args === LEAK ? await tryLeakedSecrets(cluster, leaked).then(workingSecrets, String) : undefined;
-    return { name, ...result, talosctlSnapshot, workingOldSecrets, reboots, pods, hostLoad };
+    const results: object[] = [];
+    for (const [index, name] of names.entries()) {
+      results.push({ name, ...(await measure(cluster, rows[index], join(build.path, 'dist', 'ichor.js'), signal)) });
+      sayOnStderr(`bench: ${JSON.stringify(results.at(-1))}`);
+    }
+    return results;
   });
+}
+
+async function measure(cluster: TalosCluster, row: Row, program: string, signal: AbortSignal): Promise<object> {
+  await untilHealthy(cluster);
+  await using workstation = row.link && (await workstationFor(cluster, row.link));
+  const talosctlSnapshot = workstation && (await timeSnapshot(cluster, workstation).catch(String));
+  if (workstation) sayOnStderr(`bench: talosctl etcd snapshot: ${JSON.stringify(talosctlSnapshot)}`);
+  const leaked = readFileSync(cluster.secretsFile, 'utf8');
+  const boots = (): number => cluster.machines.reduce((sum, machine) => sum + machine.boots(), 0);
+  const bootsBefore = boots();
+  const work = () =>
+    row.args ? rotate(cluster, row, program, workstation) : rotateWithTalosctl(cluster, signal, row.talosctl);
+  const { result, clients: pods } = row.isSingle
+    ? { result: await work(), clients: undefined }
+    : await countClients(cluster, ROUTE_PORTS, work);
+  const reboots = boots() - bootsBefore;
+  const hostLoad = loadavg()[2];
+  // A check that fails gives its error in place of the list, so that the other figures are not lost.
+  const workingOldSecrets =
+    row.args === LEAK ? await tryLeakedSecrets(cluster, leaked).then(workingSecrets, String) : undefined;
+  return { ...result, talosctlSnapshot, workingOldSecrets, reboots, pods, hostLoad };
 }
 
 async function rotate(

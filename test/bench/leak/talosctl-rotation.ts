@@ -22,7 +22,11 @@ const FOLLOW_EVERY_MS = 500;
  * changed. The output of talosctl may contain keys and is not stored. Afterwards the cluster's `secrets.yaml` is out of
  * date.
  */
-export async function rotateWithTalosctl(cluster: TalosCluster, signal: AbortSignal): Promise<RotationFigures> {
+export async function rotateWithTalosctl(
+  cluster: TalosCluster,
+  signal: AbortSignal,
+  targets: readonly string[] = ['--talos', '--kubernetes'],
+): Promise<RotationFigures> {
   const work = await mkdtemp(join(tmpdir(), 'ichor-bench-'));
   using _gone = atExit(() => rmSync(work, { recursive: true, force: true }));
   const talosconfig = join(work, 'talosconfig');
@@ -30,13 +34,13 @@ export async function rotateWithTalosctl(cluster: TalosCluster, signal: AbortSig
   try {
     await using traffic = startTraffic({ servers: cluster.apiServers, credentials });
     const begin = performance.now();
-    const rotation = runRotateCa(cluster, talosconfig, signal);
+    const rotation = runRotateCa(cluster, [...targets, '--output', talosconfig], signal);
     const following = followKubeconfig(cluster, talosconfig, { traffic, credentials, until: rotation });
     const code = await rotation;
     const wallMs = performance.now() - begin;
     await following;
     if (code !== 0) throw new Error(`talosctl rotate-ca ended with exit code ${code}`);
-    await copyFile(talosconfig, cluster.talosconfigFile);
+    if (existsSync(talosconfig)) await copyFile(talosconfig, cluster.talosconfigFile);
     // Remove the kubeconfig first, because talosctl would merge into an existing file.
     await rm(cluster.kubeconfigFile);
     const kubeconfig = await cluster.talosctl(['kubeconfig', '--force', cluster.kubeconfigFile]);
@@ -50,9 +54,9 @@ export async function rotateWithTalosctl(cluster: TalosCluster, signal: AbortSig
   }
 }
 
-async function runRotateCa(cluster: TalosCluster, talosconfig: string, signal: AbortSignal): Promise<number> {
+async function runRotateCa(cluster: TalosCluster, options: readonly string[], signal: AbortSignal): Promise<number> {
   const addresses = (machines: TalosCluster['machines']) => machines.map(({ address }) => address).join(',');
-  const args = ['rotate-ca', '--dry-run=false', '--talos', '--kubernetes', '--output', talosconfig];
+  const args = ['rotate-ca', '--dry-run=false', ...options];
   args.push('--control-plane-nodes', addresses(cluster.controlPlanes));
   if (cluster.workers.length > 0) args.push('--worker-nodes', addresses(cluster.workers));
   const { code } = await cluster.talosctl(args, { timeoutMs: TIMEOUT_MS, signal });
