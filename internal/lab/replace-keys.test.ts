@@ -62,18 +62,6 @@ describe("a rehearsal's own keys", () => {
     expect(configurations[0]).not.toContain(other.secretboxEncryptionSecret.expose());
   });
 
-  it('are refused for a config with rootCABundle, with the way to rehearse it', async () => {
-    const field = `rootCABundle: ${JSON.stringify(real.bundle.kubernetes.certificate.pem)}\n`;
-    const config = configOf(real).replace('kind: KubeAPIServerCAConfig\n', `$&${field}`);
-
-    await expect(
-      replaceKeys({ document: real, configurations: [config] }, { ...OPTIONS, talosVersion: '1.15.0' }),
-    ).rejects.toMatchObject({
-      message: expect.stringContaining('rootCABundle'),
-      advice: expect.stringContaining('--no-replace-keys'),
-    });
-  });
-
   it('expire when the real CAs do, also in the past', async () => {
     const days = { talos: 400, kubernetes: 99, etcd: 103, 'kubernetes-aggregator': 7000 };
     const document = await newBundle(NOW - 100 * DAY_MS, (target) => ({ validityMs: days[target] * DAY_MS }));

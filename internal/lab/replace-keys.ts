@@ -9,7 +9,6 @@ import {
 } from '../../pkg/bundle/index.ts';
 import {
   isLocalKey,
-  MachineConfigError,
   readJoinSecrets,
   readLayout,
   readMachineConfig,
@@ -106,27 +105,12 @@ function signingCas(text: string): string[] {
 function withFieldsOf(next: SecretsBundle, text: string, realCas: readonly string[], talosVersion: string): string {
   const options = { talosVersion, where: WHERE };
   const cas = CA_TARGETS.map((target) => ({ target, ca: caOf(next, target) }));
-  const withCas = explainingRootCaBundle(() => restoreCas(text, cas, realCas, options));
+  const withCas = restoreCas(text, cas, realCas, options);
   const signs = readMachineConfig(text, WHERE).serviceAccount !== undefined;
   const withKeys = signs ? setSigner(withCas, next.serviceAccount, options) : withCas;
   const { clusterIdentity, ...tokens } = joinSecretsOf(next);
   const hasIdentity = readJoinSecrets(text, WHERE).clusterIdentity !== undefined;
   return renderJoinSecrets(withKeys, { ...tokens, ...(hasIdentity && { clusterIdentity }) }, WHERE);
-}
-
-/** The chain in that field verifies only the real Kubernetes CA. */
-function explainingRootCaBundle(replaceCas: () => string): string {
-  try {
-    return replaceCas();
-  } catch (error) {
-    if (!(error instanceof MachineConfigError && error.field?.endsWith('.rootCABundle'))) throw error;
-    throw new LabError(
-      'directory',
-      `a machine configuration sets ${error.field}, whose chain would not verify the lab's own Kubernetes CA`,
-      'Remove that field from a copy of the configuration, or pass --no-replace-keys to rehearse with the real keys.',
-      error,
-    );
-  }
 }
 
 /** Search-and-replace pairs (old, new) for copies outside the fields, as in an inline manifest. */

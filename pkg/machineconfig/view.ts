@@ -3,10 +3,8 @@ import type { Access } from './access.ts';
 import { apiServerPortOf } from './api-server-port.ts';
 import type { CaHome } from './ca-home.ts';
 import { readEncryption } from './encryption-rules.ts';
-import type { CaTargetName } from './model.ts';
 import { type ConfigProblem, newestKind, problemsOf } from './problems.ts';
 import { clusterOf, type Role, roleOf } from './role.ts';
-import { rootCaBundleProblem } from './root-ca-bundle.ts';
 import { etcdHome } from './targets/etcd.ts';
 import { kubernetesHome } from './targets/kubernetes.ts';
 import { aggregatorHome } from './targets/kubernetes-aggregator.ts';
@@ -85,15 +83,12 @@ export interface MachineConfigView {
   readonly clusterId: string | undefined;
   /** The reasons why rendering would be refused. Empty for a valid configuration. */
   readonly problems: readonly ConfigProblem[];
-  /** Why single CAs cannot be rotated, with the field and the way out. Absent if all can. */
-  readonly unfitFor?: Readonly<Partial<Record<CaTargetName, string>>>;
 }
 
 /** Reads the keys and trust settings of a parsed config. @throws {MachineConfigError} for an invalid field value. */
 export function viewOf(access: Access): MachineConfigView {
   const aggregator = aggregatorHome(access);
   const encryption = roleOf(access) === 'controlplane' ? readEncryption(access) : undefined;
-  const rootCaBundle = rootCaBundleProblem(access);
   return {
     role: roleOf(access),
     shape: shapeOf(access),
@@ -116,7 +111,6 @@ export function viewOf(access: Access): MachineConfigView {
     apiServerPort: roleOf(access) === 'controlplane' ? apiServerPortOf(access) : undefined,
     ...identityOf(access),
     problems: problemsOf(access),
-    ...(rootCaBundle !== undefined && { unfitFor: { kubernetes: rootCaBundle } }),
   };
 }
 

@@ -135,7 +135,6 @@ async function readTalos(
     standing,
     ...(unfit === undefined ? {} : { unfit }),
     ...(hasOtherRole(machine, read) && { hasOtherRole: true }),
-    ...(read.unfitFor && { unfitFor: read.unfitFor }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
     ...(isPlane &&

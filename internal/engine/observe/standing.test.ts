@@ -151,15 +151,6 @@ describe('checking a machine config against the bundle while no rotation runs', 
     );
   });
 
-  it('says that rootCABundle keeps the Kubernetes CA from being rotated', async () => {
-    const { text, state } = await issuing('controlplane', 'typed');
-    const config = text.replace('kind: KubeAPIServerCAConfig\n', '$&rootCABundle: chain\n');
-
-    expect(createConfigReader().read(config, { state, replaced: NOTHING }, 'cp1').unfitFor).toEqual({
-      kubernetes: expect.stringContaining('rootCABundle'),
-    });
-  });
-
   it('returns a kube-apiserver port for a control plane, but not for a worker', async () => {
     const reader = createConfigReader();
     const read = async (role: 'controlplane' | 'worker') => {

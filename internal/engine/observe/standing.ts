@@ -27,7 +27,6 @@ export interface ReadConfig {
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
   /** The first problem that keeps Ichor from editing this config, with its field and line. */
   readonly unfit?: string;
-  readonly unfitFor?: NonNullable<MachineConfigView['unfitFor']>;
   readonly role: MachineConfigView['role'];
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
@@ -107,7 +106,7 @@ function readOf(
   config: OpenMachineConfig,
   expected: Expected,
 ): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps' | 'podsHaveTalosAccess' | 'guests'> {
-  const { problems, apiServerPort, clusterName, endpoint, etcd, unfitFor, role } = config.view();
+  const { problems, apiServerPort, clusterName, endpoint, etcd, role } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;
   const host = URL.parse(endpoint ?? '')?.host;
@@ -119,7 +118,6 @@ function readOf(
     etcdCas: etcd?.bundle.map(({ fingerprint }) => fingerprint) ?? [],
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(problem === undefined ? {} : { unfit: `line ${problem.line}: ${problem.field}: ${problem.message}` }),
-    ...(unfitFor && { unfitFor }),
     ...(missed !== undefined && { unfit: missed }),
     ...(isOmniEndpoint(endpoint) && { unfit: 'Omni manages this cluster and would undo the change. Rotate in Omni' }),
   };

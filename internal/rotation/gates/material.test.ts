@@ -46,15 +46,6 @@ describe('configurationsFit, the gate that checks that Ichor can edit every mach
       message: 'w1: its config cannot be rotated: line 7: machine.acceptedCAs: stands twice',
     });
   });
-
-  it('refuses a config that is unfit for one CA only if that CA is a target', () => {
-    const except = { cp2: { talos: { unfitFor: { kubernetes: 'rootCABundle is set' } } } } as const;
-
-    expect(configurationsFit(context({ except, targets: ['talos', 'kubernetes'] }))?.message).toBe(
-      'cp2: its config cannot be rotated: rootCABundle is set',
-    );
-    expect(configurationsFit(context({ except, targets: ['talos', 'etcd'] }))).toBeUndefined();
-  });
 });
 
 describe('bundleIsThisClusters, the gate that compares the nodes with the bundle before a rotation,', () => {

@@ -1,7 +1,6 @@
 import type { Access } from '../access.ts';
 import { type CaHome, readCaHome } from '../ca-home.ts';
 import { clusterOf } from '../role.ts';
-import { keepingRootCaBundle } from '../root-ca-bundle.ts';
 import { legacyShape } from '../shapes/legacy.ts';
 import { typedShape } from '../shapes/typed.ts';
 import { documentOf } from '../yaml/parse.ts';
@@ -18,14 +17,13 @@ export function kubernetesHome(access: Access): CaHome {
 function readHome(access: Access): CaHome {
   const document = documentOf(access.config, 'KubeAPIServerCAConfig');
   if (document !== undefined) {
-    const home = readCaHome(access, {
+    return readCaHome(access, {
       shape: typedShape,
       map: document.map,
       path: 'KubeAPIServerCAConfig',
       issuingKey: 'issuingCA',
       acceptedKey: 'acceptedCAs',
     });
-    return keepingRootCaBundle(access, home);
   }
   const cluster = clusterOf(access);
   if (cluster === undefined) {
