@@ -3,12 +3,13 @@ import { isApiServerReady } from './api-server-health.ts';
 import { type StorageKey, writeSecret } from './encryption.ts';
 import { hasExpired } from './expiry.ts';
 import { isRouted } from './join.ts';
-import { isRootCaProtected } from './kube/admission.ts';
+import { whyRootCaIsDenied } from './kube/admission.ts';
 import type { History } from './kube/history.ts';
 import { BORN_NAMESPACES, type NamespaceState } from './kube/namespaces.ts';
 import { createStorage, type Storage } from './kube/storage.ts';
 import { type NodeState, newNode, type SimMachine } from './machine.ts';
 import { followNodes } from './node-pods.ts';
+import { storeRootCa } from './root-ca.ts';
 import { servingIssuer } from './transitions.ts';
 import { createWorkloads, type Workloads } from './workloads.ts';
 import type { World } from './world.ts';
@@ -37,6 +38,8 @@ export interface SimKubernetes {
   readonly rootCas: Map<string, string>;
   /** The annotation that Ichor sets on `kube-root-ca.crt` when it writes the root CA bundle there, by namespace. */
   readonly bundledAt: Map<string, string>;
+  /** How often each namespace's `kube-root-ca.crt` has been updated. */
+  readonly rootCaUpdates: Map<string, number>;
   authentication: AuthenticationMap | undefined;
   /** The state of the namespaces that clients created or changed. The others count as created with the cluster. */
   readonly namespaces: Map<string, NamespaceState>;
@@ -114,6 +117,7 @@ export function createKubernetes(): SimKubernetes {
     workloads: createWorkloads(),
     rootCas: new Map(),
     bundledAt: new Map(),
+    rootCaUpdates: new Map(),
     authentication: undefined,
     namespaces: new Map(),
     storage: createStorage(),
@@ -125,7 +129,8 @@ export function createKubernetes(): SimKubernetes {
     lead: () => lead,
     begin(world) {
       const { kubernetes: ca, aggregator } = world.bundle;
-      for (const name of BORN_NAMESPACES) kubernetes.rootCas.set(name, ca.certificate.pem);
+      const root = world.planes()[0]?.plane?.controllerManager.rootCa ?? ca.certificate.pem;
+      for (const name of BORN_NAMESPACES) kubernetes.rootCas.set(name, root);
       const createdAt = world.clock.now();
       const requestheader = [aggregator.certificate];
       kubernetes.authentication = { uid: 'map-0', requestheader, client: [ca.certificate], createdAt };
@@ -160,8 +165,10 @@ export function createKubernetes(): SimKubernetes {
       if (machine === undefined || lead === undefined) return;
       const root = machine.plane?.controllerManager.rootCa;
       if (root !== undefined && world.clock.monotonic() - lead.since >= PUBLISH_MS * world.timing.pace) {
-        for (const name of kubernetes.rootCas.keys()) {
-          if (!isRootCaProtected(world, name)) kubernetes.rootCas.set(name, root.pem);
+        for (const [name, pem] of kubernetes.rootCas) {
+          // The controller manager keeps the annotations.
+          const file = { pem: root, bundledAt: kubernetes.bundledAt.get(name) };
+          if (pem !== root && whyRootCaIsDenied(world, name, file) === undefined) storeRootCa(kubernetes, name, file);
         }
       }
       for (const { node } of world.machines()) {

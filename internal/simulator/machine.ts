@@ -6,6 +6,7 @@ import type { Hardware } from './hardware.ts';
 import { type Apid, joinOf, type LoadedJoin } from './join.ts';
 import { SERVER_TLS_BOOTSTRAP } from './kubelet-serving.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
+import { rootCaFile } from './root-ca.ts';
 
 /** A process on a node. `instance` increases each time it starts. */
 export interface Running {
@@ -72,9 +73,9 @@ export interface ApiServer extends Running {
   isFrozen: boolean;
 }
 
-/** kube-controller-manager. It loads the root CA that it publishes at startup. */
+/** kube-controller-manager. It loads the PEM text that it publishes in `kube-root-ca.crt` at startup. */
 export interface ControllerManager extends Running {
-  rootCa: Certificate | undefined;
+  rootCa: string | undefined;
 }
 
 /** etcd. It loads its trusted CAs at startup, and its own certificates at every handshake. */
@@ -280,7 +281,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
               port: taken.apiServerPort ?? 0,
               isFrozen: false,
             },
-            controllerManager: { ...running(), rootCa: taken.kubernetes?.issuing },
+            controllerManager: { ...running(), rootCa: rootCaFile(seed.version, taken) },
             scheduler: running(),
             etcd: {
               ...running(),

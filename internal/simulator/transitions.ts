@@ -12,6 +12,7 @@ import { bootIdOf, bump, minorOf, type Running, type SimMachine, type StaticPods
 import { materialOf, type OtherInputs, prints } from './material.ts';
 import { startMember } from './membership.ts';
 import type { Random } from './random.ts';
+import { rootCaFile } from './root-ca.ts';
 import { draw, type Span } from './timing.ts';
 import { electVirtualIp, releaseVirtualIp } from './virtual-ip.ts';
 import type { World } from './world.ts';
@@ -331,7 +332,7 @@ function startPods(world: World, machine: SimMachine, pods: StaticPods = 'all'):
   plane.apiServer.pod = plane.apiServer.instance;
   if (pods !== 'all' && plane.scheduler.isRunning) return;
   for (const process of [plane.controllerManager, plane.scheduler]) startProcess(world, process, random);
-  plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
+  plane.controllerManager.rootCa = rootCaFile(machine.version, machine.taken);
   world.trace(`${machine.name} static pods started`);
 }
 

@@ -38,6 +38,8 @@ export interface WorldOptions {
   readonly serverTlsBootstrap?: boolean;
   /** The URL of the Kubernetes API in every config. */
   readonly endpoint?: string;
+  /** The owner's change to every generated config. */
+  readonly patch?: ((config: string) => string) | undefined;
   readonly mint: Mint;
 }
 
@@ -129,7 +131,7 @@ export function createWorld(options: WorldOptions): World<Mint> {
       const name = `${role === 'controlplane' ? 'cp' : 'w'}${index}`;
       const apiServerPort = options.apiServerPorts?.[placements.length];
       const shape = options.shape ?? 'typed';
-      const config = writeConfiguration({
+      const generated = writeConfiguration({
         role,
         shape,
         bundle,
@@ -140,6 +142,7 @@ export function createWorld(options: WorldOptions): World<Mint> {
         serverTlsBootstrap: options.serverTlsBootstrap,
         ...(options.endpoint !== undefined && { endpoint: options.endpoint }),
       });
+      const config = options.patch?.(generated) ?? generated;
       const isStandalone = options.standalone?.includes(name) === true;
       placements.push({ name, role, config, address: addressOf(role, placements.length + 1), isStandalone });
     }

@@ -111,6 +111,8 @@ export const TALOS_FEATURES = {
   manifestInventory: { since: 13 },
   /** trustd refuses a token with the gRPC status Unauthenticated. Older versions send Unknown with that as the text. */
   trustdStatusCode: { since: 13 },
+  /** `kube-root-ca.crt` has every accepted Kubernetes CA. Before, and in the prereleases, it has only the issuing one. */
+  publishesAcceptedCas: { since: 15 },
   /** The apply mode REBOOT, which a change of `machine.token` needs. */
   rebootMode: { until: 13 },
   /** Talos may restart etcd when etcd's CAs change. Only a node's COSI resources show whether its release does so. */

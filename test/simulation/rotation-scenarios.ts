@@ -55,6 +55,8 @@ export function rotationSwarm(seed: number): Scenario {
     workers,
     shape,
     talosVersion = '1.14.1',
+    upgraded,
+    thirdCa,
     virtualIp,
     faultRate,
     outcomes,
@@ -77,6 +79,9 @@ export function rotationSwarm(seed: number): Scenario {
     ...ambushOf({ seed, controlPlanes, workers, targets: targets.filter(isCaTarget) }, hasKeys),
     ...rotationOf(targets, { compromised, restartWorkloads: random.pick(['Never', 'System', 'Rolling'] as const) }),
     ...(shape && { shape }),
+    ...(upgraded && { upgraded }),
+    // A leak response refuses to start while the nodes trust a CA that the bundle lacks.
+    ...(thirdCa && !compromised && { thirdCa }),
     ...(virtualIp && { virtualIp }),
     ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),
     happenings: [

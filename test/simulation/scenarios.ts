@@ -56,6 +56,7 @@ export function swarm(seed: number): Scenario {
     ...goingBack(seed, base),
     ...circumstancesOf(base),
     ...ambushOf(base),
+    ...(createRandom(seed, 'swarm/third-ca').chance(0.15) && { thirdCa: true }),
     ...(createRandom(seed, 'swarm/virtual-ip').chance(0.3) && { virtualIp: true }),
   });
 }

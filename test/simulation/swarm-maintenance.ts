@@ -1,10 +1,11 @@
 import { createRandom } from '../../internal/simulator/index.ts';
 import type { Happening, Scenario } from './harness/index.ts';
 
-const LATEST = '1.14.1';
+const LATEST = '1.15.0';
+const PREVIOUS = '1.14.1';
 
 /** One of every minor version of Talos that Ichor supports, oldest first. */
-const TALOS_VERSIONS: readonly string[] = ['1.9.0', '1.10.0', '1.11.0', '1.12.0', '1.13.2', LATEST];
+const TALOS_VERSIONS: readonly string[] = ['1.9.0', '1.10.0', '1.11.0', '1.12.0', '1.13.2', PREVIOUS, LATEST];
 
 /**
  * Events that can restore an older config. They are never combined with a user's manual key rotation, because Secrets
@@ -16,8 +17,10 @@ const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', '
 export function withMaintenance(scenario: Scenario): Scenario {
   const { seed, shape, controlPlanes, workers, happenings = [], afterwards = [] } = scenario;
   const random = createRandom(seed, 'swarm/maintenance');
-  const talosVersion = shape === 'legacy' ? random.pick(TALOS_VERSIONS) : LATEST;
-  if (!random.chance(0.35)) return { ...scenario, talosVersion };
+  const drawn = shape === 'legacy' ? random.pick(TALOS_VERSIONS.slice(0, -1)) : PREVIOUS;
+  const versions = drawn === PREVIOUS ? recentVersions(scenario) : { talosVersion: drawn };
+  const { talosVersion } = versions;
+  if (!random.chance(0.35)) return { ...scenario, ...versions };
   const at = random.between(1_000, 400_000);
   const forMs = random.between(5_000, 120_000);
   const number = random.between(1, controlPlanes + workers);
@@ -37,5 +40,13 @@ export function withMaintenance(scenario: Scenario): Scenario {
     { at, what: 'node-status-lag', forMs },
     { at, what: 'older-status', forMs },
   ]);
-  return { ...scenario, talosVersion, happenings: [...happenings, random.pick([upgrade, slow, brief, brief])] };
+  return { ...scenario, ...versions, happenings: [...happenings, random.pick([upgrade, slow, brief, brief])] };
+}
+
+/** Talos 1.14, 1.15, or a cluster in the middle of that upgrade. Uses its own random stream. */
+function recentVersions({ seed, controlPlanes }: Scenario): { talosVersion: string; upgraded?: string[] } {
+  const random = createRandom(seed, 'swarm/recent-versions');
+  const upgraded = [...new Set([1, 2].map(() => `cp${random.between(1, controlPlanes)}`))];
+  const [previous, latest] = [{ talosVersion: PREVIOUS }, { talosVersion: LATEST }];
+  return random.pick([previous, previous, latest, latest, { ...previous, upgraded }]);
 }

@@ -43,6 +43,22 @@ const EDITS: readonly Edit[] = [
     `"${MACHINERY}/resources/etcd"`,
     'The previous edit needs this import.',
   ),
+  after(
+    `${CONTROLLERS}/k8s/render_secrets_static_pod.go`,
+    'gid:          constants.KubernetesControllerManagerRunGroup,\n\t\t\t\tsecrets: []secret{',
+    `{certFilename: "accepted.crt", getter: func() *x509.PEMEncodedCertificateAndKey {
+var all []byte
+for _, ca := range rootK8sSecrets.AcceptedCAs { all = append(all, ca.Crt...) }
+return &x509.PEMEncodedCertificateAndKey{Crt: all}
+}},`,
+    'kube-controller-manager gets a file with every accepted Kubernetes CA.',
+  ),
+  {
+    file: `${CONTROLLERS}/k8s/control_plane_final.go`,
+    old: '"root-ca-file":                     {filepath.Join(constants.KubernetesControllerManagerSecretsDir, "ca.crt")},',
+    new: '"root-ca-file": {filepath.Join(constants.KubernetesControllerManagerSecretsDir, "accepted.crt")},',
+    why: 'It publishes that file in kube-root-ca.crt.',
+  },
   {
     file: `${CONTROLLERS}/k8s/control_plane_static_pod.go`,
     old: 'pod, err := k8stemplates.APIServerPod(configResource, secretsVersion, configVersion)',
@@ -72,8 +88,8 @@ pod, err := k8stemplates.APIServerPod(configResource, secretsVersion+"-"+files.T
 ];
 
 /**
- * A variant of Talos 1.14.1 that handles a change of the etcd CAs as the source for 1.15 does. It restarts the etcd
- * service and kube-apiserver, and names the CAs in the same three resources.
+ * A variant of Talos 1.14.1 that handles its CAs as 1.15.0 does. For new etcd CAs, it restarts the etcd service and
+ * kube-apiserver, and names the CAs in the same three resources. Pods get every accepted Kubernetes CA.
  */
 export const ETCD_RESTART: TalosVariant = {
   name: 'etcd-restart',

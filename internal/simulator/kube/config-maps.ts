@@ -1,10 +1,13 @@
 import { type ConfigMapObject, type KubeObject, ROOT_CA_BUNDLE_ANNOTATION, toTime } from '../../../pkg/kube/index.ts';
 import { scanCertificates, writeCertificates } from '../../../pkg/pki/index.ts';
 import type { AuthenticationMap } from '../kubernetes.ts';
+import { storeRootCa } from '../root-ca.ts';
 import type { World } from '../world.ts';
+import { whyRootCaIsDenied } from './admission.ts';
 import { AGE_COLUMN, column, NAME_COLUMN } from './columns.ts';
 import { fieldOf, isFields } from './fields.ts';
 import { namespaceOf } from './namespaces.ts';
+import { failure } from './request.ts';
 import { type Admitted, invalid } from './resource.ts';
 import { once, shared } from './shared.ts';
 import { stored } from './stored.ts';
@@ -25,6 +28,7 @@ function rootCaObject(world: World, namespace: string, pem: string): ConfigMapOb
     pem,
     createdAt: state.createdAt,
     bundledAt: world.kubernetes.bundledAt.get(namespace),
+    updates: world.kubernetes.rootCaUpdates.get(namespace) ?? 0,
   });
 }
 
@@ -33,16 +37,17 @@ interface RootCaFacts {
   readonly pem: string;
   readonly bundledAt: string | undefined;
   readonly createdAt: number;
+  readonly updates: number;
 }
 
 const rootCaOf = shared(
-  ({ namespace, pem, createdAt, bundledAt }: RootCaFacts): ConfigMapObject => ({
+  ({ namespace, pem, createdAt, bundledAt, updates }: RootCaFacts): ConfigMapObject => ({
     metadata: {
       name: 'kube-root-ca.crt',
       namespace,
       uid: `root-${namespace}`,
       ...(bundledAt !== undefined && { annotations: { [ROOT_CA_BUNDLE_ANNOTATION]: bundledAt } }),
-      resourceVersion: '1',
+      resourceVersion: String(1 + updates),
       creationTimestamp: toTime(createdAt),
     },
     data: { 'ca.crt': pem },
@@ -88,17 +93,19 @@ export const CONFIG_MAPS = stored({
   shortNames: ['cm'],
   columns: [NAME_COLUMN, column('Data', sizeOf), AGE_COLUMN],
   own,
-  updateOwn({ kubernetes }, { metadata: { name, namespace = '', annotations }, data }: ConfigMapObject) {
+  updateOwn(world, { metadata: { name, namespace = '', annotations }, data }: ConfigMapObject) {
+    const { kubernetes } = world;
     if (name === AUTHENTICATION && kubernetes.authentication !== undefined) {
       const certificatesIn = (key: string) => scanCertificates(data?.[key] ?? '').certificates;
       kubernetes.authentication.client = certificatesIn('client-ca-file');
       kubernetes.authentication.requestheader = certificatesIn('requestheader-client-ca-file');
     }
-    if (name !== 'kube-root-ca.crt') return;
-    kubernetes.rootCas.set(namespace, data?.['ca.crt'] ?? '');
-    const bundledAt = annotations?.[ROOT_CA_BUNDLE_ANNOTATION];
-    if (bundledAt === undefined) kubernetes.bundledAt.delete(namespace);
-    else kubernetes.bundledAt.set(namespace, bundledAt);
+    if (name !== 'kube-root-ca.crt') return undefined;
+    const file = { pem: data?.['ca.crt'] ?? '', bundledAt: annotations?.[ROOT_CA_BUNDLE_ANNOTATION] };
+    const denial = whyRootCaIsDenied(world, namespace, file);
+    if (denial !== undefined) return failure(422, 'Invalid', `configmaps "${name}" is forbidden: ${denial}`);
+    storeRootCa(kubernetes, namespace, file);
+    return undefined;
   },
   removeOwn(world, { object }) {
     if (object.metadata.name === AUTHENTICATION) world.kubernetes.deleteAuthentication(world);

@@ -73,7 +73,7 @@ export const NAMESPACES: Resource = {
     const { name, uid, labels = {}, annotations = {} } = metadata;
     const { rootCas, namespaces } = world.kubernetes;
     namespaces.set(name, { uid, createdAt: world.clock.now(), labels, annotations });
-    rootCas.set(name, world.kubernetes.leader(world)?.plane?.controllerManager.rootCa?.pem ?? '');
+    rootCas.set(name, world.kubernetes.leader(world)?.plane?.controllerManager.rootCa ?? '');
     return undefined;
   },
   update(world, { after }) {

@@ -10,7 +10,7 @@ export type StoredOptions = Omit<Resource, 'list' | 'find' | 'create' | 'update'
   /** Handles the deletion of a cluster-managed object. By default it has no effect, as if the object were recreated. */
   readonly removeOwn?: (world: World, removal: Removal) => ApiReply | undefined;
   /** Handles an update to a cluster-managed object. By default the update is discarded. */
-  readonly updateOwn?: (world: World, after: KubeObject) => undefined;
+  readonly updateOwn?: (world: World, after: KubeObject) => ApiReply | undefined;
   /** Applies defaults to an object before it is stored, or rejects it. */
   readonly admit?: (object: KubeObject) => Admitted;
 };

@@ -15,9 +15,9 @@ import { createTerminal } from './terminal.ts';
 import { type App, type AppSpec, clientsOf, type Pod, servingCount } from './world/model.ts';
 
 /** These applications, named alder, birch and so on, on a cluster such as `1+1`. Shows what befalls them. */
-async function aSite(size: string, specs: readonly Partial<AppSpec>[]) {
+async function aSite(size: string, specs: readonly Partial<AppSpec>[], more = {}) {
   const story: string[] = [];
-  const { site } = await setUp(clusterWith(size, specs), story);
+  const { site } = await setUp({ ...clusterWith(size, specs), ...more }, story);
   const first = site.apps.flatMap(({ pods }) => pods);
   const cutOff = new Set<string>();
   /** How many pods each application lacked, for each second in which any did. */
@@ -45,8 +45,8 @@ async function aSite(size: string, specs: readonly Partial<AppSpec>[]) {
 }
 
 /** A site and a cluster directory, with the test as the owner. */
-export async function aDesk(size: string, specs: readonly Partial<AppSpec>[]) {
-  const [view, folder] = [await aSite(size, specs), aFolder()];
+export async function aDesk(size: string, specs: readonly Partial<AppSpec>[], more = {}) {
+  const [view, folder] = [await aSite(size, specs, more), aFolder()];
   onTestFinished(() => folder[Symbol.dispose]());
   const hooks = { onStage: (_stage: string): void => undefined };
   const terminal = await createTerminal(view.site, folder.path, [], (stage) => hooks.onStage(stage));

@@ -96,8 +96,8 @@ export async function run(scenario: Scenario): Promise<Outcome> {
 
 /** The scenario's world, just before the rotation. */
 export async function setUp(scenario: Scenario, story: string[]): Promise<Pick<Session, 'site' | 'uncordon'>> {
-  const { seed, controlPlanes, workers, apps, bootSeconds, cordoned } = scenario;
-  const world = await createCluster(seed, { controlPlanes, workers, shape: 'typed', version: '1.14.1' });
+  const { seed, controlPlanes, workers, apps, bootSeconds, cordoned, version = '1.14.1' } = scenario;
+  const world = await createCluster(seed, { controlPlanes, workers, shape: 'typed', version });
   if (bootSeconds) Object.assign(world.timing, { boot: [bootSeconds * 1_000, bootSeconds * 1_000] });
   const site = await createSite(world, apps, scenario);
   site.tell = (text) => story.push(`${new Date(world.clock.now()).toISOString().slice(11, 19)} ${text}`);

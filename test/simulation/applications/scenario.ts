@@ -10,6 +10,8 @@ export interface Scenario extends Readonly<RoomSpec> {
   readonly seed: number;
   readonly controlPlanes: number;
   readonly workers: number;
+  /** The Talos version. Defaults to 1.14.1. */
+  readonly version?: string;
   /** The flags of `ichor cluster rotate`. */
   readonly flags: string;
   readonly apps: readonly AppSpec[];
@@ -32,7 +34,10 @@ const START_SECONDS = [3, 3, 10, 10, 10, 25, 25, 60, 120, 180];
 /** Three quarters of the seeds reboot nodes. */
 export function scenarioOf(seed: number): Scenario {
   const only = createRandom(seed, 'reboots').chance(0.5) ? 'etcd' : undefined;
-  return withLongWaits(withObstacles(plainScenarioOf(seed, only)));
+  const scenario = withLongWaits(withObstacles(plainScenarioOf(seed, only)));
+  // Talos 1.15 reboots no node for the etcd CA, so the seeds that are about drains stay on 1.14.
+  const isLatest = !scenario.flags.includes('etcd') && createRandom(seed, 'version').chance(0.5);
+  return isLatest ? { ...scenario, version: '1.15.0' } : scenario;
 }
 
 /** A seed's scenario, without what stands in the way of its drains. `only` replaces the secrets that it draws. */

@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { runOperation } from '../../../internal/engine/index.ts';
 import { createMint, type Mint, WORLD_START } from '../../../internal/simulator/mint.ts';
+import { rootCaFile } from '../../../internal/simulator/root-ca.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { acknowledge, createSimEngine } from '../ports/engine.ts';
 import { createFaultPlan, createProcess } from '../ports/faults.ts';
@@ -18,6 +19,10 @@ export interface Circumstances {
   readonly expiry?: { readonly target: 'talos' | 'kubernetes-aggregator'; readonly inMs: number };
   /** One node's clock is ahead by `aheadMs`, or behind if that is negative. */
   readonly skew?: { readonly machine: string; readonly aheadMs: number };
+  /** Nodes that already run Talos 1.15.0, in the middle of an upgrade. */
+  readonly upgraded?: readonly string[];
+  /** Every node also accepts a Kubernetes CA of the owner's. */
+  readonly thirdCa?: boolean;
   readonly keySource?: KeySourceFault;
   /** How the etcd CA's PEM text is formatted in the configs. Only for runs that rotate that CA. */
   readonly etcdBundle?: BundleText;
@@ -64,6 +69,11 @@ function createUnusualMint({ date, expiry, earlier = [], targets }: Scenario): P
 /** Applies a scenario's circumstances to a new simulated cluster and its store. */
 export async function prepare(world: World<Mint>, store: SimStore, scenario: Scenario): Promise<void> {
   const { earlier = [], skew, etcdBundle, foreignRecordMs, recordLimitBytes } = scenario;
+  for (const machine of world.machines()) {
+    if (!scenario.upgraded?.includes(machine.name)) continue;
+    machine.version = '1.15.0';
+    if (machine.plane) machine.plane.controllerManager.rootCa = rootCaFile(machine.version, machine.taken);
+  }
   for (const generation of [...earlier, 0].slice(1)) await rotateTo(world, store, scenario, generation);
   for (const machine of world.machines()) if (machine.name === skew?.machine) machine.clockAheadMs = skew.aheadMs;
   if (etcdBundle !== undefined) rewriteEtcdBundle(world, etcdBundle);

@@ -13,6 +13,7 @@ import {
   type PinnedFault,
 } from '../ports/faults.ts';
 import { createSimStore, type SimStore } from '../ports/store.ts';
+import { withThirdCa } from '../ports/third-ca.ts';
 import { createViewFaults, isViewFault, type ViewFault } from '../ports/views/view-faults.ts';
 import { afterwards } from './afterwards.ts';
 import { type Ambush, aimAt } from './ambush.ts';
@@ -135,7 +136,8 @@ const SAFETY_MS = 1_800_000;
 
 /** Runs one rotation to its end, with production's engine, renderers, records and decisions. */
 export async function run(scenario: Scenario, options: RunOptions): Promise<RunResult> {
-  const world = createWorld({ ...scenario, mint: await mintFor(scenario, options.mint) });
+  const mint = await mintFor(scenario, options.mint);
+  const world = createWorld({ ...scenario, mint, patch: scenario.thirdCa ? withThirdCa : undefined });
   const store = createSimStore(world);
   await prepare(world, store, scenario);
   const planned = [...(scenario.faults ?? [])];

@@ -14,6 +14,7 @@ import {
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { createServiceAccountKey, Secret } from '../../../pkg/pki/index.ts';
 import { anIntermediate } from '../../builders/certificates.ts';
+import { withThirdCa } from '../ports/third-ca.ts';
 import { learningMint } from '../sample/learning-mint.ts';
 import type { ClusterSpec, Past } from './journey.ts';
 
@@ -53,6 +54,8 @@ function withPast(config: string, past: Past | undefined): string {
       const crt = Buffer.from(stock.ca('talos', 3).certificate.pem).toString('base64');
       return config.replace('    certSANs:', `    acceptedCAs:\n        - crt: ${crt}\n    certSANs:`);
     }
+    case 'third-ca':
+      return withThirdCa(config);
     case 'aescbc':
       return config.replace('secretboxEncryptionSecret:', 'aescbcEncryptionSecret:');
     case 'aesgcm':

@@ -56,7 +56,12 @@ function isJoinOnly({ only = TARGETS }: Request): boolean {
 }
 
 function clusterOf(random: Random, plot: readonly Event[], isCheap: boolean): ClusterSpec {
-  const version = random.pick(['1.12.4', '1.13.9', '1.15.0', ...Array<string>(7).fill('1.14.1')]);
+  const version = random.pick([
+    '1.12.4',
+    '1.13.9',
+    ...Array<string>(4).fill('1.15.0'),
+    ...Array<string>(4).fill('1.14.1'),
+  ]);
   const past = random.chance(0.2) ? random.pick(PASTS) : undefined;
   const isLegacy = past === 'aescbc' || past === 'no-identity' || past === 'owners-ca' || random.chance(0.15);
   const shape = isLegacy ? 'legacy' : shapeFor(version);

@@ -3,7 +3,15 @@ import type { BadConfig } from '../../../internal/simulator/bad-config.ts';
 import type { GeneratedShape } from '../../../internal/simulator/configuration.ts';
 
 /** The variants of a simulated cluster. Each differs in one respect from what talosctl generates by default. */
-export const PASTS = ['owners-ca', 'aescbc', 'aesgcm', 'no-identity', 'intermediate-ca', 'shared-ca'] as const;
+export const PASTS = [
+  'owners-ca',
+  'aescbc',
+  'aesgcm',
+  'no-identity',
+  'intermediate-ca',
+  'shared-ca',
+  'third-ca',
+] as const;
 export type Past = (typeof PASTS)[number];
 
 export interface ClusterSpec {

@@ -70,7 +70,7 @@ export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey
   "leaked secrets remain, and the nodes trust a CA of the owner's": {
     meets: (failure) =>
       failure.text.startsWith('ends-clean: the advice ends with: Check failed: exposed: ') &&
-      failure.journey.cluster.past === 'owners-ca' &&
+      ['owners-ca', 'third-ca'].includes(failure.journey.cluster.past ?? '') &&
       !ran(failure, /--keep-trusted .* => 4$/) &&
       /Next: Ichor cannot rotate the secrets, because trusted, but not in the bundle/.test(failure.story.at(-1) ?? ''),
     journey: journey([{ do: 'leak', only: ['cluster-identity'], triesFirst: false, fillsList: false }], {

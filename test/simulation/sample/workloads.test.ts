@@ -1,54 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { OperationStage } from '../../../api/v1alpha1/index.ts';
 import type { World } from '../../../internal/simulator/index.ts';
 import { ADMISSION } from '../../../internal/simulator/kube/admission.ts';
 import { BRISK } from '../../../internal/simulator/timing.ts';
-import { CHECKERS, type RunResult, run, type Scenario } from '../harness/index.ts';
-import { simulations } from '../one-world.ts';
-import type { SimStore } from '../ports/index.ts';
-import { failuresOf } from '../verdict.ts';
+import type { RunResult } from '../harness/index.ts';
+import { effects, type Hooks, hookedRotations } from './hooked-rotation.ts';
 
-const simulate = simulations();
-
-type Hooks = Partial<Record<`on${OperationStage}`, (world: World, store: SimStore) => void>>;
-
-/** Rotates the Kubernetes CA of a 1+1 cluster under every checker. Each hook runs once, when its stage begins. */
-async function rotate(overrides: Partial<Scenario>, hooks: Hooks = {}): Promise<RunResult> {
-  const settings = { aggregatorSettleMs: 30_000, authenticationWatchMs: 5_000 };
-  const scenario: Scenario = {
-    seed: 1,
-    controlPlanes: 1,
-    workers: 1,
-    targets: ['kubernetes'],
-    timing: BRISK,
-    settings,
-    ...overrides,
-  };
-  const pending = new Map(Object.entries(hooks));
-  const result = await run(scenario, {
-    mint: simulate.mint(),
-    checkers: CHECKERS,
-    async beside(world, store) {
-      const poll = (): void => {
-        const hook = `on${store.operations.get('rotate')?.status.stage}`;
-        pending.get(hook)?.(world, store);
-        pending.delete(hook);
-        if (pending.size > 0) world.clock.schedule(100, poll);
-      };
-      poll();
-    },
-  });
-  expect(failuresOf(scenario, result)).toEqual([]);
-  expect([...pending.keys()]).toEqual([]);
-  return result;
-}
-
-/** Lists the audit log's actions of this kind, each as its stage and its node or workload, such as `Accepting cp1`. */
-function effects({ store }: RunResult, kind: string): string[] {
-  return store.audit
-    .filter(({ effect, phase }) => effect === kind && phase === 'before')
-    .map(({ stage, message }) => `${stage} ${message.split(':')[0]}`);
-}
+const rotate = hookedRotations();
 
 function certificateCounts({ kubernetes }: World): number[] {
   return [...new Set([...kubernetes.rootCas.values()].map((pem) => pem.split('BEGIN').length - 1))];

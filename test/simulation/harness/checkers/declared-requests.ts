@@ -26,7 +26,7 @@ const DECLARED: readonly RegExp[] = [
   /^GET \/apis\/apps\/v1\/namespaces\/[^/]+\/replicasets$/,
   /^PATCH \/api\/v1\/namespaces\/[^/]+\/configmaps\/kube-root-ca\.crt$/,
   /^POST \/apis\/admissionregistration\.k8s\.io\/v1\/validatingadmissionpolic(ies|ybindings)$/,
-  /^(GET|DELETE) \/apis\/admissionregistration\.k8s\.io\/v1\/validatingadmissionpolic(ies|ybindings)\/ichor-root-ca-bundle$/,
+  /^(GET|PATCH|DELETE) \/apis\/admissionregistration\.k8s\.io\/v1\/validatingadmissionpolic(ies|ybindings)\/ichor-root-ca-bundle$/,
   /^GET \/apis\/policy\/v1\/poddisruptionbudgets$/,
   /^GET \/apis\/ceph\.rook\.io\/v1\/cephclusters$/,
   /^GET \/apis\/longhorn\.io\/v1beta2\/volumes$/,

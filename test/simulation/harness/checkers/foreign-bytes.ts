@@ -1,6 +1,7 @@
 import { writeConfiguration } from '../../../../internal/simulator/configuration.ts';
 import { type SimMachine, viewOf } from '../../../../internal/simulator/machine.ts';
 import { hasAddedName, withoutAddedName } from '../../ports/hand-edits.ts';
+import { withThirdCa } from '../../ports/third-ca.ts';
 import { withoutKeyRotation } from '../manual-key-rotation.ts';
 import { BLIND_MS } from '../outcomes/scene.ts';
 import type { Checker } from '../run.ts';
@@ -64,7 +65,7 @@ export function foreignBytes(): Checker {
         const hostname = /^\s*hostname: (\S+)/m.exec(config)?.[1] ?? name;
         const { bundle } = store.document;
         const { apiServerPort } = viewOf(born, name);
-        const wanted = writeConfiguration({
+        const generated = writeConfiguration({
           role,
           shape,
           bundle,
@@ -74,6 +75,7 @@ export function foreignBytes(): Checker {
           serverTlsBootstrap: scenario.serverTlsBootstrap,
           ...(scenario.endpoint !== undefined && { endpoint: scenario.endpoint }),
         });
+        const wanted = scenario.thirdCa ? withThirdCa(generated) : generated;
         if (withoutKeyRotation(world, withoutAddedName(config)).replace(COMMENT, '') !== wanted) {
           return `the configuration of ${name} is not what the new bundle renders`;
         }

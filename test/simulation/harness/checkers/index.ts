@@ -28,7 +28,7 @@ import { tokensAccepted } from './tokens-accepted.ts';
 import { trustOverlap } from './trust-overlap.ts';
 import { truthful } from './truthful.ts';
 import { validInTime } from './valid-in-time.ts';
-import { oldCaDistrusted, podsTrustServers, restartBudget } from './workloads.ts';
+import { oldCaDistrusted, podsTrustServers, restartBudget, thirdCaKept } from './workloads.ts';
 
 type Checkers = readonly (() => Checker)[];
 
@@ -59,7 +59,7 @@ const COMMON: Checkers = [
 ];
 
 const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
-  ca: [noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted, podsTrustServers],
+  ca: [noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted, podsTrustServers, thirdCaKept],
   keys: [tokensOverlap, tokensRenewed],
   join: [trustdFound, tokensRefusedFirst],
   repair: [],

@@ -34,9 +34,10 @@ function dropped(moment: Moment, target: CaTarget): string | undefined {
     return `${first.name} dropped the old ${target} CA while ${late.name} still shows a leaf of it`;
   if (target !== 'kubernetes') return undefined;
   for (const [namespace, pem] of world.kubernetes.rootCas) {
-    if (firstIn(pem) !== pair.new) return `${first.name} dropped the old Kubernetes CA while ${namespace} publishes it`;
+    if (!printsIn(pem).includes(pair.new))
+      return `${first.name} dropped the old Kubernetes CA while ${namespace} lacks the new one`;
   }
   return undefined;
 }
 
-const firstIn = once((pem) => parseCertificates(pem)[0]?.fingerprint);
+const printsIn = once((pem) => parseCertificates(pem).map(({ fingerprint }) => fingerprint));

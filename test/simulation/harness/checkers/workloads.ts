@@ -3,6 +3,7 @@ import { servingIssuer } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
 import type { SimPod } from '../../../../internal/simulator/workloads.ts';
 import { type Fingerprint, parseCertificates } from '../../../../pkg/pki/index.ts';
+import { THIRD_CA } from '../../ports/third-ca.ts';
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
 
@@ -30,34 +31,52 @@ export function awaitedPods({ world }: Moment): SimPod[] {
 }
 
 /**
- * Checks invariant S6: at the end of a leak response, no pod has loaded the old Kubernetes CA from its `ca.crt`.
- * Throughout the response, every pod trusts the certificates of all API servers.
+ * Checks invariant S6: at the end of a leak response, no running pod has loaded the old Kubernetes CA from its `ca.crt`,
+ * unless Ichor names its workload. Under the default options, Ichor has none to name, and every pod trusts the
+ * certificates of all API servers throughout.
  */
 export function oldCaDistrusted(): Checker {
-  /** The `ca.crt` that each pod read at its start. */
+  /** The `ca.crt` that each pod read at its last start. */
   const loaded = new Map<string, string>();
+  const startOf = ({ uid, restart }: SimPod): string => `${uid}/${restart?.count ?? 0}`;
   const applies = ({ scenario, latest: { spec } }: Moment): boolean =>
-    spec.rotation?.compromised === true &&
-    restartPolicyOf(spec) === 'Rolling' &&
-    scenario.targets.includes('kubernetes');
-  const trusts = (uid: string, ca: Fingerprint): boolean => printsIn(loaded.get(uid) ?? '').includes(ca);
+    spec.rotation?.compromised === true && scenario.targets.includes('kubernetes');
+  const restartsAll = ({ latest: { spec } }: Moment): boolean => restartPolicyOf(spec) === 'Rolling';
+  const trusts = (pod: SimPod, ca: Fingerprint): boolean => printsIn(loaded.get(startOf(pod)) ?? '').includes(ca);
   return {
     property: 'S6 no pod trusts a leaked CA',
     check(moment) {
       if (!applies(moment)) return undefined;
       const { workloads, rootCas } = moment.world.kubernetes;
-      for (const { uid, namespace } of workloads.pods)
-        if (!loaded.has(uid)) loaded.set(uid, rootCas.get(namespace) ?? '');
+      for (const pod of workloads.pods)
+        if (!loaded.has(startOf(pod))) loaded.set(startOf(pod), pod.ca ?? rootCas.get(pod.namespace) ?? '');
+      if (!restartsAll(moment) || moment.latest.spec.rootCaBundle === 'Skip') return undefined;
       const served = moment.world.planes().map(servingIssuer);
-      const pod = awaitedPods(moment).find(({ uid }) => !served.every((ca) => trusts(uid, ca)));
+      const pod = awaitedPods(moment).find((each) => !served.every((ca) => trusts(each, ca)));
       return pod && `${pod.name} does not trust the certificate of an API server`;
     },
     end(moment) {
       if (!applies(moment) || moment.operation?.status.stage !== 'Done') return undefined;
-      const pod = awaitedPods(moment).find(({ uid }) => trusts(uid, pairOf(moment, 'kubernetes').old));
+      const named = restartsAll(moment) ? [] : (moment.operation.status.caRotation.staleWorkloads?.owners ?? []);
+      // Only the system's pods are API clients.
+      const pod = awaitedPods(moment)
+        .filter(({ namespace }) => restartsAll(moment) || namespace === 'kube-system')
+        .filter(({ namespace, owner, app }) => !named.includes(`${namespace}/${owner}/${app}`))
+        .find((each) => trusts(each, pairOf(moment, 'kubernetes').old));
       return pod && `${pod.name} still trusts the old Kubernetes CA`;
     },
   };
+}
+
+/** Checks that a CA of the owner's stays in every `kube-root-ca.crt` while each control plane publishes it. */
+export function thirdCaKept(): Checker {
+  const check = ({ scenario, world }: Moment): string | undefined => {
+    if (!scenario.thirdCa || scenario.talosVersion !== '1.15.0') return undefined;
+    const { fingerprint } = THIRD_CA;
+    const [namespace] = [...world.kubernetes.rootCas].find(([, pem]) => !printsIn(pem).includes(fingerprint)) ?? [];
+    return namespace && `the pods of ${namespace} no longer get the owner's CA`;
+  };
+  return { property: "S1 pods keep the owner's CA", check, end: check };
 }
 
 /** The longest time between a kubelet's syncs of a pod's volumes. A scenario's shorter settle time replaces it. */
@@ -73,9 +92,10 @@ export function podsTrustServers(): Checker {
   const bundled = new Set<string>();
   /** The pods that ran before their namespace got the bundle. */
   const older = new Set<string>();
-  function noteOlderPods({ world }: Moment): void {
-    const { rootCas, workloads } = world.kubernetes;
-    for (const [namespace, pem] of rootCas) if (printsIn(pem).length > 1) bundled.add(namespace);
+  function noteOlderPods(moment: Moment): void {
+    const { rootCas, workloads } = moment.world.kubernetes;
+    const pair = pairOf(moment, 'kubernetes');
+    for (const [namespace, pem] of rootCas) if (printsIn(pem).includes(pair.new)) bundled.add(namespace);
     for (const { uid, namespace } of workloads.pods) if (!bundled.has(namespace)) older.add(uid);
   }
   return {

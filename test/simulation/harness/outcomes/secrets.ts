@@ -7,6 +7,7 @@ import { materialOf, prints } from '../../../../internal/simulator/material.ts';
 import { caOf, joinSecretsOf, type SecretsBundle } from '../../../../pkg/bundle/index.ts';
 import { type JoinSecrets, parseCertificates, parseServiceAccountKey } from '../../../../pkg/pki/index.ts';
 import type { SimStore } from '../../ports/store.ts';
+import { THIRD_CA } from '../../ports/third-ca.ts';
 
 // A CA and a service-account key are identified by their fingerprint, and every other secret by its value.
 
@@ -32,7 +33,10 @@ export const heldBy = once((config): Readonly<Record<Target, Held>> => {
   const [talosToken, bootstrapToken, identity] = joinValues(joinOf(config).secrets);
   return {
     talos: held(talos.issuing?.fingerprint, prints(talos.accepted)),
-    kubernetes: held(kubernetes?.issuing.fingerprint, prints(kubelet)),
+    kubernetes: held(
+      kubernetes?.issuing.fingerprint,
+      prints(kubelet).filter((ca) => ca !== THIRD_CA.fingerprint),
+    ),
     etcd: held(etcd?.signer, prints(etcd?.bundle ?? [])),
     'kubernetes-aggregator': held(aggregator?.issuing.fingerprint, prints(aggregator?.accepted ?? [])),
     'etcd-encryption': held(keys[0], keys),
