@@ -14,6 +14,7 @@ import {
   RESTART_STATUS_FIELDS,
   RestartPolicy,
   RootCaBundleStatus,
+  RootCaWithdrawal,
   SkipWorkloads,
   StaleWorkloadsStatus,
 } from './workloads.ts';
@@ -121,6 +122,7 @@ const CaRotationStatus = z.strictObject({
   leftOutNodes: z.array(z.string()).optional(),
   retiredNodes: z.array(RetiredNode).optional(),
   rootCaBundle: RootCaBundleStatus.optional(),
+  rootCaWithdrawal: RootCaWithdrawal.optional(),
   staleWorkloads: StaleWorkloadsStatus.optional(),
   ...RESTART_STATUS_FIELDS,
   ...OUTCOME_STATUS_FIELDS,

@@ -44,6 +44,20 @@ export const RootCaBundleStatus = z.strictObject({
   projectingSince: Timestamp.optional(),
 });
 
+/** After a leak, how far the old Kubernetes CA has been taken out of `kube-root-ca.crt`. */
+export const RootCaWithdrawal = z.strictObject({
+  /** From this time, the root CA bundle has no old CA. */
+  startedAt: Timestamp.optional(),
+  /** When a reading showed the old CA in no namespace. Only a pod that started later can be free of it. */
+  goneAt: Timestamp.optional(),
+  /** The resourceVersion of the ConfigMap in kube-system at that reading. */
+  version: z.string().optional(),
+  /** Set after Dropping, when the old CA cannot return: the time from which the last namespace has been without it. */
+  finalAt: Timestamp.optional(),
+  /** Whether pods may have got the old CA since their last restart, and Finalizing has yet to restart them. */
+  isRestartDue: z.boolean().optional(),
+});
+
 /** How many of a workload's pods with data the status keeps. */
 export const MAX_DATA_PODS = 5;
 
@@ -91,7 +105,7 @@ export const RESTART_STATUS_FIELDS = {
 
 /** Reasons that concern pods and kubelets, with their advice. */
 export const WORKLOAD_REASONS = {
-  PublishingRootCABundle: `Ichor writes both Kubernetes CAs to kube-root-ca.crt in every namespace. If a webhook or another controller rejects or reverts the change, exempt that ConfigMap, or ${CLAUSES.skipRootCaBundle.cli} skip.`,
+  PublishingRootCABundle: `Ichor writes both Kubernetes CAs to kube-root-ca.crt in every namespace, and after a leak takes the old one out again. If a webhook or another controller rejects or reverts the change, exempt that ConfigMap, or ${CLAUSES.skipRootCaBundle.cli} skip.`,
   ProjectingRootCABundle:
     'Kubelets are updating ca.crt in running pods, whose clients may take five more minutes to reread it. No action is needed.',
   RemovingRootCABundle:

@@ -134,8 +134,6 @@ export interface TalosReading extends SavedConfigReading {
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
   /** Why the node's config cannot be rendered, with the field and line. Absent if it can be. */
   readonly unfit?: string;
-  /** Why single CAs in it cannot be rotated. */
-  readonly unfitFor?: Readonly<Partial<Record<CaTarget, string>>>;
   /** Its config gives it the other role than the label of its Node does. */
   readonly hasOtherRole?: true;
   /** The kube-apiserver port in the node's config. Control planes only. */
@@ -257,7 +255,7 @@ export interface UnlistedMachine {
 export interface KubernetesObservation {
   /** The ConfigMap from which extension API servers learn whom to trust. */
   readonly authentication?: Reading<AuthenticationReading>;
-  /** Namespaces whose kube-root-ca.crt is neither the new CA nor the bundle that starts with it. */
+  /** Namespaces whose kube-root-ca.crt lacks the new CA. */
   readonly rootCa?: Reading<{ readonly total: number; readonly stale: readonly string[] }>;
   readonly rootCaBundle?: Reading<RootCaBundleReading>;
   /** Unsigned requests for kubelet serving certificates; read only while a kubelet lacks one. */
@@ -296,8 +294,14 @@ export interface RootCaBundleReading {
   readonly missing: readonly string[];
   /** Namespaces whose ConfigMap is marked as a bundle, by this rotation or an earlier one. */
   readonly marked: readonly string[];
-  /** Since when each namespace has held both CAs, ms since the epoch. */
+  /** Since when each namespace has held this stage's bundle, ms since the epoch. */
   readonly since: ReadonlyMap<string, number>;
+  /** Namespaces that have the old CA. */
+  readonly withOld: readonly string[];
+  /** The resourceVersion of the ConfigMap in kube-system, which changes whenever a controller manager rewrites them. */
+  readonly version?: string | undefined;
+  /** The certificates in each namespace. */
+  readonly contents: ReadonlyMap<string, readonly Certificate[]>;
 }
 
 /** One `talos.dev` ServiceAccount: who signed the certificate in its Secret. */

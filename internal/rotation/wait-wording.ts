@@ -21,7 +21,7 @@ const AWAITED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
   ProvingMachine: (node) => `${node} to load its new config`,
   ProvingRefusal: () => 'every endpoint to reject the old credentials',
   PublishingRootCA: () => 'kube-root-ca.crt to be updated in every namespace',
-  PublishingRootCABundle: () => 'kube-root-ca.crt to hold both CAs in every namespace',
+  PublishingRootCABundle: () => 'kube-root-ca.crt to hold the right CAs in every namespace',
   RemovingRootCABundle: () => 'kube-root-ca.crt to be restored',
   RenewingTalosAccess: () => 'Talos to renew the Secrets of talos.dev ServiceAccounts',
   ResettingAuthentication: () => 'the API servers to recreate extension-apiserver-authentication',

@@ -48,18 +48,32 @@ describeReal("Ichor's handling of workloads, on a real control plane", { tools: 
 
     await createRootCaPolicy(client);
     await createRootCaPolicy(client);
+    await writeRootCa(client, single);
     await expect
-      .poll(() => writeRootCa(withDryRun(client), single).then(String, String), PATIENT)
-      .toContain('Ichor keeps both CAs');
-    await writeRootCa(client, { ...single, pem });
-    await expect.poll(() => plane.controllerManager?.log(), PATIENT).toContain('Ichor keeps both CAs');
+      .poll(() => writeRootCa(withDryRun(client), { ...single, pem }).then(String, String), PATIENT)
+      .toContain('Ichor manages the CAs');
+    await writeRootCa(client, { ...single, pem, bundledAt: 'later' });
+    await expect.poll(() => plane.controllerManager?.log(), PATIENT).toContain('Ichor manages the CAs');
     expect(await certificatesIn('default')).toBe(2);
+
+    // After a leak, the file must not get a CA back either.
+    await writeRootCa(client, { ...single, pem: plane.aggregatorCa.certificate.pem, bundledAt: 'withdrawn' });
+    await expect(writeRootCa(client, { ...single, pem, bundledAt: 'withdrawn' })).rejects.toThrow('Ichor manages');
 
     await create('/api/v1/namespaces', { metadata: { name: 'late' } });
     await expect.poll(() => certificatesIn('late'), PATIENT).toBe(1);
     await writeRootCa(client, { ...single, bundledAt: undefined });
     expect(await certificatesIn('default')).toBe(1);
 
+    await client.request({
+      method: 'PATCH',
+      path: '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies/ichor-root-ca-bundle',
+      body: { spec: { validations: [{ expression: 'true' }] } },
+      contentType: 'application/merge-patch+json',
+      doing: 'give the policy another rule',
+    });
+    expect(await readRootCaPolicy(client)).toBe('partial');
+    await createRootCaPolicy(client);
     expect(await readRootCaPolicy(client)).toBe('present');
     await deleteRootCaPolicy(client);
     await deleteRootCaPolicy(client);

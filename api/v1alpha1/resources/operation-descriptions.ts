@@ -87,6 +87,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.virtualIpMovedAt': 'When Ichor last moved the virtual IP.',
   'status.caRotation.waits': 'What Ichor has waited for since its last progress, and when each cause blocks.',
   'status.caRotation.rootCaBundle': 'Whether both Kubernetes CAs are published in kube-root-ca.crt.',
+  'status.caRotation.rootCaWithdrawal': 'After a leak, since when new pods no longer get the old Kubernetes CA.',
   'status.caRotation.staleWorkloads':
     'Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each. Issuing waits for those in awaited.',
   'status.caRotation.stoppedWorkload': 'The workload that was taken down last. No other goes down until it is back.',

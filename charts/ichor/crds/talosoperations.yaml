@@ -1099,6 +1099,23 @@ spec:
                         projectingSince:
                           type: string
                           format: date-time
+                    rootCaWithdrawal:
+                      description: After a leak, since when new pods no longer get the old Kubernetes CA.
+                      type: object
+                      properties:
+                        startedAt:
+                          type: string
+                          format: date-time
+                        goneAt:
+                          type: string
+                          format: date-time
+                        version:
+                          type: string
+                        finalAt:
+                          type: string
+                          format: date-time
+                        isRestartDue:
+                          type: boolean
                     staleWorkloads:
                       description: Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each. Issuing waits for those in awaited.
                       type: object

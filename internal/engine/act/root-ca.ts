@@ -7,7 +7,8 @@ import {
   type RootCaWrite,
   writeRootCa,
 } from '../../../pkg/kube/index.ts';
-import { writeCertificates } from '../../../pkg/pki/index.ts';
+import { type Certificate, writeCertificates } from '../../../pkg/pki/index.ts';
+import { rootCaContents } from '../../rotation/ca/root-ca-contents.ts';
 import type { RootCaBundleReading } from '../../rotation/observation.ts';
 import { bundleOf } from '../observe/root-ca.ts';
 import type { EffectResult } from '../track.ts';
@@ -28,16 +29,15 @@ export async function publishRootCaBundle(actor: Actor, marked: OperationStatus)
   const { operation, store } = actor.observed.observation;
   const material = store.material?.kubernetes;
   if (material === undefined) throw new EffectRefusedError('the rotation record holds no Kubernetes CA');
-  const { policy, missing, since } = observedBundle(actor);
-  const pem = writeCertificates(bundleOf(operation, material));
+  const { policy, missing } = observedBundle(actor);
+  const pemFor = textsWith(actor, bundleOf(operation, material));
   await viaPlanes(actor, async (client) => {
     timeLeft(actor, 'the Kubernetes API');
     if (policy !== 'present') await createRootCaPolicy(client);
     await writeAll(actor, client, missing, (namespace) => ({
       namespace,
-      pem,
-      // Keep the original time if only the order of the CAs changes: pods that started since then have both CAs.
-      bundledAt: new Date(since.get(namespace) ?? actor.time.now(operation)).toISOString(),
+      pem: pemFor(namespace),
+      bundledAt: new Date(actor.time.now(operation)).toISOString(),
     }));
   });
   const changedAt = new Date(actor.time.now(operation)).toISOString();
@@ -45,22 +45,30 @@ export async function publishRootCaBundle(actor: Actor, marked: OperationStatus)
 }
 
 /**
- * Deletes the admission policy and resets `kube-root-ca.crt` to the issuing CA alone. kube-controller-manager would
- * reset it too, but after many denied updates its back-off is up to 1,000 s.
+ * Deletes the admission policy and resets `kube-root-ca.crt` to the issuing CA and the owner's. kube-controller-manager
+ * would reset it too, but after many denied updates its back-off is up to 1,000 s.
  */
 export async function removeRootCaBundle(actor: Actor): Promise<void> {
   const { observation, state } = actor.observed;
   const material = observation.store.material?.kubernetes;
-  const { pem } =
+  const issuing =
     material === undefined
       ? caOf(state.bundle, 'kubernetes').certificate
       : bundleOf(observation.operation, material)[0];
   const { marked } = observedBundle(actor);
+  const pemFor = textsWith(actor, [issuing]);
   await viaPlanes(actor, async (client) => {
     timeLeft(actor, 'the Kubernetes API');
     await deleteRootCaPolicy(client);
-    await writeAll(actor, client, marked, (namespace) => ({ namespace, pem, bundledAt: undefined }));
+    await writeAll(actor, client, marked, (namespace) => ({ namespace, pem: pemFor(namespace), bundledAt: undefined }));
   });
+}
+
+/** The text for each namespace, with these CAs first. */
+function textsWith(actor: Actor, own: readonly Certificate[]): (namespace: string) => string {
+  const { contents } = observedBundle(actor);
+  return (namespace) =>
+    writeCertificates(rootCaContents(actor.observed.observation, own, contents.get(namespace) ?? []));
 }
 
 function observedBundle({ observed }: Actor): RootCaBundleReading {

@@ -11,6 +11,7 @@ import {
   readTalosAccess,
 } from '../../../pkg/kube/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
+import { trustedSinceByNamespace } from '../../rotation/ca/stages/old-root-ca-withdrawn.ts';
 import { bundleInUse, rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import type {
   AuthenticationReading,
@@ -24,7 +25,7 @@ import type { MachineRef, Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 import { surveyOf } from '../workloads/survey.ts';
 import { signedBy } from './machine.ts';
-import { bundleOf, readRootCaBundle } from './root-ca.ts';
+import { readRootCaBundle } from './root-ca.ts';
 import { readServingRequests } from './serving-certificate.ts';
 import { readStaleWorkloads, type WorkloadMemory } from './workloads.ts';
 
@@ -136,18 +137,16 @@ async function readAuthentication(client: KubeClient): Promise<AuthenticationRea
 }
 
 async function readRootCas(client: KubeClient, material: TargetMaterial | undefined) {
-  const expected = [material?.new.fingerprint, `${material?.new.fingerprint},${material?.old.fingerprint}`];
   const all = (await listRootCas(client)).filter((each) => !each.leaving);
-  const stale = all.filter(({ fingerprints }) => !expected.includes(fingerprints.join()));
+  const stale = all.filter(({ fingerprints }) => !fingerprints.some((each) => each === material?.new.fingerprint));
   return { total: all.length, stale: stale.map((each) => each.namespace) };
 }
 
 /** Reads the state of the root CA bundle, and then the workloads whose pods may lack the new CA. */
 async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObservation, 'rootCaBundle' | 'stalePods'>> {
   const { needs, operation, rootCa, now, aheadMs, workloads = {} } = input;
-  const expected = rootCa === undefined ? [] : bundleOf(operation, rootCa);
   const rootCaBundle = needs.rootCaBundle
-    ? await viaAny(input, (client) => readRootCaBundle(client, expected))
+    ? await viaAny(input, (client) => readRootCaBundle(client, rootCa && { operation, material: rootCa }))
     : undefined;
   const kubernetes = rootCaBundle === undefined ? {} : { rootCaBundle };
   if (!needs.stalePods || rootCaBundle?.known === false) return kubernetes;
@@ -157,8 +156,10 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
   // Skip the search for pods that lack the new CA until newly created pods get that CA.
   if (stage === 'Accepting' ? bundle?.missing.length !== 0 : stage === 'Issuing' && published === undefined)
     return kubernetes;
+  const bundledAt = trustedSinceByNamespace({ operation, kubernetes });
+  if (bundledAt === undefined) return kubernetes;
   const publishedAt = published === undefined ? Number.POSITIVE_INFINITY : Date.parse(published);
-  const query = { operation, now, aheadMs, publishedAt, bundledAt: bundle?.since ?? new Map<string, number>() };
+  const query = { operation, now, aheadMs, publishedAt, bundledAt };
   return {
     ...kubernetes,
     stalePods: await viaAny(input, (client) =>

@@ -49,7 +49,7 @@ export async function observeLeftovers(
     viaAny({ session, ask }, readRootCaPolicy),
   ]);
   if (!policy.known || policy.value === 'absent' || policy.value === 'unsupported') return { ...keys, oldTokenIds };
-  const rootCaBundle = await viaAny({ session, ask }, (client) => readRootCaBundle(client, []));
+  const rootCaBundle = await viaAny({ session, ask }, readRootCaBundle);
   return { ...keys, oldTokenIds, rootCaBundle };
 }
 

@@ -159,7 +159,7 @@ export function wordsFor(effect: Effect): string {
     case 'restart-kubelet':
       return `restart the kubelet on ${effect.machine}`;
     case 'publish-root-ca-bundle':
-      return 'write both Kubernetes CAs to every kube-root-ca.crt';
+      return 'write the Kubernetes CAs that pods need to every kube-root-ca.crt';
     case 'remove-root-ca-bundle':
       return 'restore kube-root-ca.crt and delete its admission policy';
     case 'restart-workload':

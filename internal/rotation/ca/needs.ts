@@ -1,6 +1,7 @@
 import { type CaTarget, caTargetsOf, sortCaTargets, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { configStageOf, type Needs, type Observation } from '../observation.ts';
 import { mayReboot } from '../reboot/need.ts';
+import { listsPodsInFinalizing } from './stages/old-root-ca-withdrawn.ts';
 import type { ReadingName } from './targets/descriptor.ts';
 import { descriptorsOf } from './targets/index.ts';
 
@@ -18,7 +19,6 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const { caRotation } = operation.status;
   const stage = operation.status.stage === 'Rewriting' ? 'Issuing' : operation.status.stage;
   const targets = descriptorsOf(targetsOf({ operation, store }));
-  const isBundleGone = caRotation.rootCaBundle?.state === 'Removing' || caRotation.rootCaBundle?.state === 'Removed';
   const hasJoin = tracksOf(operation.spec).includes('join');
   const isRollingBack = operation.metadata.deletionTimestamp !== undefined && stage !== 'Pending' && stage !== 'Done';
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
@@ -31,8 +31,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
     authentication: isAsked('authentication') || (isRollingBack && targets.some(({ published }) => published)),
     rootCa: isAsked('rootCa'),
     rootCaBundle: isAsked('rootCaBundle'),
-    // Removing the root CA bundle also removes the timestamps that show which pods are stale.
-    stalePods: isAsked('stalePods') && !(stage === 'Finalizing' && isBundleGone),
+    stalePods: isAsked('stalePods') && (stage !== 'Finalizing' || listsPodsInFinalizing(operation)),
     talosAccess: isAsked('talosAccess'),
     controllerManager: isAsked('controllerManager'),
     // Look for machines without a Node: one may join at any time, and would lose access when the old CA is dropped.

@@ -27,6 +27,9 @@ const WITH_BUNDLE: Draft = [
 const WITHOUT_BUNDLE =
   'In Issuing, every pod loses API access until it reads the new ca.crt: up to seven minutes if it reloads the file as client-go 1.36 does, otherwise until it restarts. Restarts begin as soon as the control planes issue from the new CA, after the point of no return.';
 
+const RESTARTS_AGAIN =
+  'Talos 1.15 and later give pods the leaked CA until Dropping, so there the restarts are repeated afterwards.';
+
 /** What the rotation does to pods. */
 export function podNotes(context: Context): Note[] {
   const { observation } = context;
@@ -37,13 +40,14 @@ export function podNotes(context: Context): Note[] {
 }
 
 function bundleNotes({ observation }: Context): Note[] {
-  if (observation.operation.spec.rootCaBundle === 'Skip')
-    return notes('risk', `The root CA bundle is turned off. ${WITHOUT_BUNDLE}`);
+  const { rootCaBundle, rotation } = observation.operation.spec;
+  const cost = rotation?.compromised ? `${WITHOUT_BUNDLE} ${RESTARTS_AGAIN}` : WITHOUT_BUNDLE;
+  if (rootCaBundle === 'Skip') return notes('risk', `The root CA bundle is turned off. ${cost}`);
   const reading = observation.kubernetes.rootCaBundle;
   return reading?.known && reading.value.policy === 'unsupported'
     ? notes(
         'risk',
-        `This cluster has no ValidatingAdmissionPolicy API (Kubernetes 1.30 or later), so pods cannot be given both CAs. ${WITHOUT_BUNDLE}`,
+        `This cluster has no ValidatingAdmissionPolicy API (Kubernetes 1.30 or later), so pods cannot be given both CAs. ${cost}`,
       )
     : notes('background', WITH_BUNDLE);
 }

@@ -4,7 +4,7 @@ import { plannedStages } from './plan-order.ts';
 import { aggregatorSettled } from './stages/aggregator-settled.ts';
 import { apidRestarted } from './stages/apid-restarted.ts';
 import { authenticationReset } from './stages/authentication-reset.ts';
-import { oldRootCaWithdrawn } from './stages/old-root-ca-withdrawn.ts';
+import { oldRootCaGone, oldRootCaStayedOut, oldRootCaWithdrawn } from './stages/old-root-ca-withdrawn.ts';
 import {
   bundleInUse,
   projectionMs,
@@ -50,7 +50,7 @@ function isPlanned({ observation }: Context, stage: CaStage, step: Step): boolea
   if (step === rootCaBundled || step === rootCaProjected || step === rootCaBundleRemoved) return hasBundle;
   if (step === rootCaPublished) return !hasBundle;
   if (step === workloadsRestarted) return hasBundle || stage === 'Issuing';
-  return step !== workloadsListed && step !== oldRootCaWithdrawn;
+  return ![workloadsListed, oldRootCaWithdrawn, oldRootCaGone, oldRootCaStayedOut].includes(step);
 }
 
 /** Describes, for the plan, what an end-of-stage step waits for and for how long. */
@@ -69,9 +69,9 @@ export function settleText(step: Step, settings: Settings): SettleText {
         ms: 0,
       };
     case rootCaBundleRemoved:
-      return { text: 'kube-root-ca.crt holds the new CA alone, and its admission policy is deleted', ms: 0 };
+      return { text: 'kube-root-ca.crt no longer holds the old CA, and its admission policy is deleted', ms: 0 };
     case rootCaPublished:
-      return { text: 'kube-root-ca.crt is the new CA in every namespace', ms: PUBLICATION_MS };
+      return { text: 'kube-root-ca.crt has the new CA in every namespace', ms: PUBLICATION_MS };
     case talosAccessRenewed:
       return { text: 'the Secrets of talos.dev ServiceAccounts hold certificates of the new Talos CA', ms: 0 };
     case apidRestarted:

@@ -233,7 +233,7 @@ describe('the plan of a CA rotation', () => {
     expect(stages.flatMap((stage) => stage.waits.map((wait) => `${stage.name}: ${wait}`))).toEqual([
       'Accepting: extension-apiserver-authentication holds the new aggregator CA, and extension API servers had 5 s to read it',
       'Issuing: the Secrets of talos.dev ServiceAccounts hold certificates of the new Talos CA',
-      'Issuing: kube-root-ca.crt is the new CA in every namespace',
+      'Issuing: kube-root-ca.crt has the new CA in every namespace',
       'Issuing: workloads that started with the old root CA are restarted, according to the restart policy',
       'Finalizing: apid has restarted on every node that did not reboot, which ends old connections',
       'Finalizing: extension-apiserver-authentication holds only the new CAs, and every API server refuses the old ones (or, without a route to one, 10 s have passed)',

@@ -4,26 +4,29 @@ import { isKubeError } from '../transport/errors.ts';
 /** Name of the ValidatingAdmissionPolicy that protects the root CA bundle, and of its binding. */
 export const ROOT_CA_POLICY = 'ichor-root-ca-bundle';
 
-/** The annotation on a `kube-root-ca.crt` that holds the root CA bundle. Its value is the time of publication. */
+/** The annotation on a `kube-root-ca.crt` that holds the root CA bundle. Its value is the time of Ichor's last write. */
 export const ROOT_CA_BUNDLE_ANNOTATION = 'ichor.maesh.dev/root-ca-bundle';
 
 /**
  * Whether the admission policy that protects the root CA bundle is installed. `partial`: only the policy or only its
- * binding exists. `unsupported`: the API is not served (before Kubernetes 1.30).
+ * binding exists, or the policy has another rule. `unsupported`: the API is not served (before Kubernetes 1.30).
  */
 export type RootCaPolicyState = 'present' | 'partial' | 'absent' | 'unsupported';
 
 const GROUP = 'admissionregistration.k8s.io';
 
 /**
- * The policy's CEL rule: an annotated `kube-root-ca.crt` must keep at least two certificates. kube-controller-manager
- * keeps annotations when it resets the ConfigMap, so its update is denied. An update that removes the annotation is
- * allowed, and so is every create: new namespaces work while Ichor is not running.
+ * The policy's CEL rule: the content of an annotated `kube-root-ca.crt` changes only together with the annotation.
+ * kube-controller-manager keeps annotations when it resets the ConfigMap, so its update is denied. An update that
+ * removes the annotation is allowed, and so is every create: new namespaces work while Ichor is not running.
  */
 const KEEPS_BUNDLE = [
-  '!has(object.metadata.annotations)',
-  `!('${ROOT_CA_BUNDLE_ANNOTATION}' in object.metadata.annotations)`,
-  "object.data['ca.crt'].split('BEGIN CERTIFICATE').size() > 2",
+  ...['object', 'oldObject'].flatMap((each) => [
+    `!has(${each}.metadata.annotations)`,
+    `!('${ROOT_CA_BUNDLE_ANNOTATION}' in ${each}.metadata.annotations)`,
+  ]),
+  `object.metadata.annotations['${ROOT_CA_BUNDLE_ANNOTATION}'] != oldObject.metadata.annotations['${ROOT_CA_BUNDLE_ANNOTATION}']`,
+  "object.data['ca.crt'] == oldObject.data['ca.crt']",
 ].join(' || ');
 
 const OBJECTS = [
@@ -44,7 +47,7 @@ const OBJECTS = [
         ],
       },
       validations: [
-        { expression: KEEPS_BUNDLE, message: 'Ichor keeps both CAs in this ConfigMap until the CA rotation ends' },
+        { expression: KEEPS_BUNDLE, message: 'Ichor manages the CAs in this ConfigMap until the CA rotation ends' },
       ],
     },
   },
@@ -55,13 +58,19 @@ const OBJECTS = [
   },
 ] as const;
 
+interface PolicyObject {
+  readonly spec?: { readonly validations?: readonly { readonly expression?: string }[] };
+}
+
 /** Reads whether the policy and its binding exist. */
 export async function readRootCaPolicy(client: KubeClient): Promise<RootCaPolicyState> {
   const [policy, binding] = await Promise.all([send(client, 'GET', OBJECTS[0]), send(client, 'GET', OBJECTS[1])]);
-  return policy === binding ? policy : 'partial';
+  if (typeof policy === 'string' || typeof binding === 'string')
+    return policy === binding ? (policy as RootCaPolicyState) : 'partial';
+  return policy.spec?.validations?.[0]?.expression === KEEPS_BUNDLE ? 'present' : 'partial';
 }
 
-/** Creates the policy and its binding. Idempotent. API servers enforce it a few seconds later. */
+/** Creates the policy and its binding, or updates them. Idempotent. API servers enforce it a few seconds later. */
 export async function createRootCaPolicy(client: KubeClient): Promise<void> {
   const metadata = { name: ROOT_CA_POLICY, labels: { 'app.kubernetes.io/managed-by': 'ichor' } };
   for (const { kind, plural, spec } of OBJECTS) {
@@ -75,6 +84,13 @@ export async function createRootCaPolicy(client: KubeClient): Promise<void> {
       });
     } catch (error) {
       if (!isKubeError(error, 'already-exists')) throw error;
+      await client.request({
+        method: 'PATCH',
+        path: pathOf('apis', GROUP, 'v1', plural, ROOT_CA_POLICY),
+        body: { spec },
+        contentType: 'application/merge-patch+json',
+        doing: `update the ${kind} ${ROOT_CA_POLICY}`,
+      });
     }
   }
 }
@@ -88,14 +104,13 @@ async function send(
   client: KubeClient,
   method: 'GET' | 'DELETE',
   { kind, plural }: (typeof OBJECTS)[number],
-): Promise<RootCaPolicyState> {
+): Promise<PolicyObject | 'absent' | 'unsupported'> {
   try {
-    await client.request({
+    return await client.request<PolicyObject>({
       method,
       path: pathOf('apis', GROUP, 'v1', plural, ROOT_CA_POLICY),
       doing: `${method === 'GET' ? 'read' : 'delete'} the ${kind} ${ROOT_CA_POLICY}`,
     });
-    return 'present';
   } catch (error) {
     if (isKubeError(error, 'not-found')) return 'absent';
     if (isKubeError(error, 'discovery') && error.status === 404) return 'unsupported';

@@ -1,4 +1,4 @@
-import { type Fingerprint, scanCertificatesInUse } from '../../pki/index.ts';
+import { type Certificate, type Fingerprint, scanCertificatesInUse } from '../../pki/index.ts';
 import type { ConfigMapObject, KubeObject } from '../objects.ts';
 import { type CallOptions, type KubeClient, pathOf } from '../transport/client.ts';
 import { isKubeError } from '../transport/errors.ts';
@@ -12,6 +12,10 @@ export interface NamespaceRootCa {
   readonly leaving: boolean;
   /** SHA-256 of each certificate in it, in order; empty when the ConfigMap or its key is missing. */
   readonly fingerprints: readonly Fingerprint[];
+  /** The certificates themselves. */
+  readonly certificates: readonly Certificate[];
+  /** The ConfigMap's resourceVersion; absent without a ConfigMap. */
+  readonly version?: string;
   /** What is wrong with the ConfigMap, in one clause; `undefined` when nothing is. */
   readonly problem: string | undefined;
   /** Value of the annotation that marks a root CA bundle; absent without it. */
@@ -46,22 +50,29 @@ export async function listRootCas(client: KubeClient, options: CallOptions = {})
         namespace: metadata.name,
         leaving: metadata.deletionTimestamp !== undefined,
         ...read(map, parsed),
+        ...(map && { version: map.metadata.resourceVersion }),
         ...(bundledAt !== undefined && { bundledAt }),
       };
     })
     .sort((a, b) => (a.namespace < b.namespace ? -1 : 1));
 }
 
-type Contents = Pick<NamespaceRootCa, 'fingerprints' | 'problem'>;
+type Contents = Pick<NamespaceRootCa, 'fingerprints' | 'certificates' | 'problem'>;
+
+const EMPTY = { fingerprints: [], certificates: [] } as const;
 
 function read(map: ConfigMapObject | undefined, parsed: Map<string, Contents>): Contents {
-  if (map === undefined) return { fingerprints: [], problem: 'there is no ConfigMap kube-root-ca.crt' };
+  if (map === undefined) return { ...EMPTY, problem: 'there is no ConfigMap kube-root-ca.crt' };
   const pem = map.data?.['ca.crt'];
-  if (pem === undefined) return { fingerprints: [], problem: 'the ConfigMap has no key ca.crt' };
+  if (pem === undefined) return { ...EMPTY, problem: 'the ConfigMap has no key ca.crt' };
   const known = parsed.get(pem);
   if (known !== undefined) return known;
   const { certificates, problems } = scanCertificatesInUse(pem);
-  const contents = { fingerprints: certificates.map(({ fingerprint }) => fingerprint), problem: problems[0]?.message };
+  const contents = {
+    fingerprints: certificates.map(({ fingerprint }) => fingerprint),
+    certificates,
+    problem: problems[0]?.message,
+  };
   parsed.set(pem, contents);
   return contents;
 }

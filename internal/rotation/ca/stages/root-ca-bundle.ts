@@ -47,26 +47,36 @@ export function bundleInUse({
   const reading = kubernetes.rootCaBundle;
   if (operation.spec.rootCaBundle === 'Skip' || !reading?.known || reading.value.policy === 'unsupported')
     return undefined;
-  const isOver = reading.value.marked.length === 0 || withdrawnAt(operation) !== undefined;
+  const isOver = reading.value.marked.length === 0 || releasedAt(operation) !== undefined;
   return isAtLeast(operation.status.stage, 'Issuing') && isOver ? undefined : reading.value;
 }
 
-/** After a leak, when Ichor last took the old CA out of a `kube-root-ca.crt`. */
-function withdrawnAt({ spec, status }: TalosOperation): string | undefined {
+/** After a leak, when Ichor handed `kube-root-ca.crt` back to the controller manager. */
+function releasedAt({ spec, status }: TalosOperation): string | undefined {
   const { state, changedAt } = status.caRotation.rootCaBundle ?? {};
   return spec.rotation?.compromised && (state === 'Removing' || state === 'Removed') ? changedAt : undefined;
 }
 
-/** The time from which new pods get only the new Kubernetes CA, in namespaces without the root CA bundle. */
+/**
+ * The time from which new pods get the new Kubernetes CA, and after a leak no longer the old one, in namespaces without
+ * the root CA bundle.
+ */
 export function rootCaFinalAt(operation: TalosOperation): string | undefined {
   const published = operation.status.conditions.find(
     (each) => each.type === 'RootCaPublished' && each.status === 'True',
   );
-  const [at, withdrawn] = [published?.lastTransitionTime, withdrawnAt(operation)];
-  return at !== undefined && withdrawn !== undefined && Date.parse(withdrawn) > Date.parse(at) ? withdrawn : at;
+  const at = published?.lastTransitionTime;
+  const { goneAt, finalAt } = operation.status.caRotation.rootCaWithdrawal ?? {};
+  return [at, goneAt, finalAt ?? (at && releasedAt(operation))]
+    .filter((each) => each !== undefined)
+    .toSorted((a, b) => Date.parse(a) - Date.parse(b))
+    .at(-1);
 }
 
-/** Keeps both Kubernetes CAs in every `kube-root-ca.crt`, so that pods trust the new CA before an API server uses it. */
+/**
+ * Keeps both Kubernetes CAs in every `kube-root-ca.crt`, so that pods trust the new CA before an API server uses it. Once
+ * a leaked CA is withdrawn, it keeps that one out.
+ */
 export function rootCaBundled(context: Context): Decision | undefined {
   const bundle = bundleInUse(context.observation);
   if (bundle === undefined) return rootCaBundleRemoved(context);
@@ -75,7 +85,10 @@ export function rootCaBundled(context: Context): Decision | undefined {
   if (policy === 'present' && missing.length === 0 && status?.state === 'Published') return undefined;
   const reason = 'PublishingRootCABundle';
   const where = missing.length === 0 ? 'every namespace' : someNames(missing);
-  const message = `writing both Kubernetes CAs to kube-root-ca.crt in ${where}`;
+  const what = context.status.rootCaWithdrawal?.startedAt
+    ? 'taking the leaked CA out of'
+    : 'writing both Kubernetes CAs to';
+  const message = `${what} kube-root-ca.crt in ${where}`;
   if (Math.abs(elapsedSince(context, status?.changedAt)) < REPUBLISH_MS) return hold(context, { reason, message });
   return act({ kind: 'publish-root-ca-bundle' }, reason, message, {
     mark: {
@@ -172,7 +185,7 @@ export function rootCaBundleRemoved(context: Context): Decision | undefined {
     });
   }
   const changedAt = timestamp(context);
-  const message = 'restoring kube-root-ca.crt to a single CA and deleting its admission policy';
+  const message = 'restoring kube-root-ca.crt and deleting its admission policy';
   return act({ kind: 'remove-root-ca-bundle' }, reason, message, {
     mark: { rootCaBundle: { state: 'Removing', changedAt } },
     after: { rootCaBundle: { state: 'Removed', changedAt } },

@@ -3,13 +3,12 @@ import { type Decision, waitFor } from '../../decision.ts';
 import { hold, unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 import { conditionOf, setCondition } from './condition.ts';
-import { bundleInUse } from './root-ca-bundle.ts';
 
 /** This namespace is never new, so a stale kube-root-ca.crt in it means that the old CA was published again. */
-const OLDEST_NAMESPACE = 'kube-system';
+export const OLDEST_NAMESPACE = 'kube-system';
 
 /**
- * Waits until every namespace's kube-root-ca.crt is the new CA, before the old CA is dropped. Pods that start from then
+ * Waits until every namespace's kube-root-ca.crt has the new CA, before the old CA is dropped. Pods that start from then
  * on trust the new CA.
  */
 export function rootCaPublished(context: Context): Decision | undefined {
@@ -19,10 +18,9 @@ export function rootCaPublished(context: Context): Decision | undefined {
   if (!reading.known) return unreadable(context, 'kube-root-ca.crt', reading);
   const { stale, total } = reading.value;
   const published = stale.length === 0;
-  const expected = bundleInUse(context.observation) === undefined ? 'the new CA' : 'the bundle of both CAs';
   const message = published
-    ? `kube-root-ca.crt is ${expected} in all ${total} namespaces`
-    : `kube-root-ca.crt is not ${expected} in ${stale.length} of ${total} namespaces: ${someNames(stale)}`;
+    ? `kube-root-ca.crt has the new CA in all ${total} namespaces`
+    : `kube-root-ca.crt lacks the new CA in ${stale.length} of ${total} namespaces: ${someNames(stale)}`;
   // The condition records the time of publication. Pods that started before it have read the old CA.
   const wasPublished = conditionOf(context, 'RootCaPublished')?.status === 'True';
   // Set the condition once every namespace has the new CA, and clear it only if kube-system loses that CA. Clearing it

@@ -175,7 +175,7 @@ describe('before the old Kubernetes CA is dropped', () => {
 
     const expected = {
       reason: 'PublishingRootCA',
-      message: 'kube-root-ca.crt is not the new CA in 7 of 9 namespaces: a, b, c, d, e and 2 more',
+      message: 'kube-root-ca.crt lacks the new CA in 7 of 9 namespaces: a, b, c, d, e and 2 more',
     };
     const soon = { conditions: [], status: { stageStartedAt: ago(60) } };
 
@@ -185,7 +185,7 @@ describe('before the old Kubernetes CA is dropped', () => {
 
   it('Ichor sets the RootCaPublished condition once every kube-root-ca.crt holds the new CA', () => {
     const rootCa = { known: true, value: { total: 9, stale: [] } } as const;
-    const message = 'kube-root-ca.crt is the new CA in all 9 namespaces';
+    const message = 'kube-root-ca.crt has the new CA in all 9 namespaces';
 
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toEqual({
       kind: 'act',
@@ -215,7 +215,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['a', 'b', 'c', 'd', 'e'] } } as const;
 
     expect(decide(issuing({ rootCa })).message).toBe(
-      'kube-root-ca.crt is not the new CA in 5 of 9 namespaces: a, b, c, d, e',
+      'kube-root-ca.crt lacks the new CA in 5 of 9 namespaces: a, b, c, d, e',
     );
   });
 

@@ -1,4 +1,4 @@
-import { type Remedies, restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
+import { isAtLeast, type Remedies, restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
 import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { unreadable } from '../../hold.ts';
@@ -18,7 +18,7 @@ import { workloadsListed } from './workloads-listed.ts';
  */
 export function workloadsRestarted(context: Context): Decision | undefined {
   const policy = restartPolicyOf(context.observation.operation.spec);
-  if (policy === 'Never' || (context.stage !== 'Issuing' && bundleInUse(context.observation) === undefined))
+  if (policy === 'Never' || (!isAtLeast(context.stage, 'Issuing') && bundleInUse(context.observation) === undefined))
     return undefined;
   // With `Wait`, users restart the workloads themselves. They get the list at the hand-off, so do not wait before it.
   if (policy === 'Wait' && context.stage === 'Accepting') return undefined;

@@ -1,6 +1,6 @@
 import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
-import { oldRootCaWithdrawn } from '../stages/old-root-ca-withdrawn.ts';
+import { oldRootCaGone, oldRootCaStayedOut, oldRootCaWithdrawn } from '../stages/old-root-ca-withdrawn.ts';
 import { rootCaBundled, rootCaBundledEarly, rootCaBundleRemoved, rootCaProjected } from '../stages/root-ca-bundle.ts';
 import { rootCaPublished } from '../stages/root-ca-published.ts';
 import { workloadsListed } from '../stages/workloads-listed.ts';
@@ -44,17 +44,22 @@ export const kubernetes: TargetDescriptor = {
   settle: {
     Accepting: [rootCaBundled, workloadsRestarted],
     AwaitingCredentials: [rootCaBundled, workloadsRestarted, rootCaProjected],
-    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, oldRootCaWithdrawn, workloadsListed],
-    // Except after a leak, the root CA bundle stays through Dropping: until then kubelets may serve
-    // certificates from the old CA.
-    Finalizing: [workloadsListed, rootCaBundleRemoved, authenticationReset],
+    Issuing: [rootCaBundled, rootCaPublished, oldRootCaGone, workloadsRestarted, oldRootCaWithdrawn, workloadsListed],
+    // The root CA bundle stays through Dropping: until then kubelets may serve certificates from the old CA, and after a
+    // leak the controller manager may publish it.
+    Finalizing: [oldRootCaStayedOut, workloadsListed, rootCaBundleRemoved, authenticationReset],
   },
   alongside: {
     Accepting: [rootCaBundledEarly],
     AwaitingCredentials: [rootCaBundledEarly, workloadsListed],
     // Without the root CA bundle, pods lose API access once the control planes serve the new CA. So workloads restart
     // then, without waiting for the workers.
-    Issuing: [rootCaBundledEarly, afterControlPlanes(rootCaPublished), afterControlPlanes(workloadsRestarted)],
+    Issuing: [
+      rootCaBundledEarly,
+      afterControlPlanes(rootCaPublished),
+      afterControlPlanes(oldRootCaGone),
+      afterControlPlanes(workloadsRestarted),
+    ],
     Dropping: [duringReboots(authenticationReset)],
   },
 };
