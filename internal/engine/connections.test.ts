@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { NO_CERTIFICATE_SENT } from '../../pkg/net/index.ts';
 import { aCa } from '../../test/builders/certificates.ts';
 import { createConnections } from './connections.ts';
 
@@ -33,8 +34,8 @@ describe('an HTTPS probe', () => {
     ['unknown CA', 48],
     ['bad certificate', 42],
     ['certificate unknown', 46],
-  ])('reports that the server distrusts the client certificate on the TLS alert %s', async (_name, alert) => {
-    expect(await probeWith(alert)).toMatchObject({ kind: 'untrusted-client' });
+  ])('proves no refusal from the TLS alert %s, if that comes before the certificate was sent', async (_name, alert) => {
+    expect(await probeWith(alert)).toEqual({ kind: 'failed', message: NO_CERTIFICATE_SENT });
   });
 
   it.each([

@@ -1,16 +1,18 @@
 import { request } from 'node:https';
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { connectEtcd } from '../../pkg/etcd/index.ts';
 import { createKubeClient } from '../../pkg/kube/index.ts';
 import {
   type Address,
   dial,
+  NO_CERTIFICATE_SENT,
   type ProxySetting,
   proxyFromEnvironment,
   retryUnsent,
   secured,
   splitAddress,
+  watchCertificate,
   watchUnsent,
 } from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
@@ -41,17 +43,22 @@ export function createConnections(env: NodeJS.ProcessEnv = process.env): Connect
  * not verified: the question is only whether it takes our certificate, and
  * kubelets serve self-signed ones. Nothing secret is sent.
  */
-function probeHttps(probe: HttpsProbe): Promise<HttpsOutcome> {
+async function probeHttps(probe: HttpsProbe): Promise<HttpsOutcome> {
   const signal = AbortSignal.timeout(PROBE_MS);
-  return retryUnsent(async (pauseMs) => {
+  let hasSent = (): boolean => false;
+  const outcome = await retryUnsent(async (pauseMs) => {
     const socket = await dial({ host: probe.address, port: probe.port, proxy: probe.proxy }, signal);
-    return get(socket, probe, signal, pauseMs).finally(() => socket.destroy());
+    const { stream, hasSentCertificate } = watchCertificate(socket);
+    hasSent = hasSentCertificate;
+    return get(stream, probe, signal, pauseMs).finally(() => socket.destroy());
   }).catch((error: Error) => (signal.aborted ? TIMED_OUT : endOf(error)));
+  const isRefusal = outcome.kind === 'untrusted-client' || (outcome.kind === 'answered' && outcome.status === 401);
+  return isRefusal && !hasSent() ? { kind: 'failed', message: NO_CERTIFICATE_SENT } : outcome;
 }
 
 const TIMED_OUT: HttpsOutcome = { kind: 'unreachable', message: `no answer within ${PROBE_MS / 1000} s` };
 
-async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal, pauseMs: number): Promise<HttpsOutcome> {
+async function get(socket: Duplex, probe: HttpsProbe, signal: AbortSignal, pauseMs: number): Promise<HttpsOutcome> {
   const { certificate, key } = probe.credentials;
   const tls = connect({ socket, cert: certificate.pem, key: toPkcs8(key).expose(), rejectUnauthorized: false });
   await secured(tls, signal, pauseMs);

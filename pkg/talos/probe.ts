@@ -1,6 +1,7 @@
 import type { TLSSocket } from 'node:tls';
+import { dial, NO_CERTIFICATE_SENT, type WatchedSocket, watchCertificate } from '../net/index.ts';
 import type { Certificate, CertificateAndKey } from '../pki/index.ts';
-import { openSocket, refusalOf, type SecureSocket, secureContext, servedChain } from './transport/socket.ts';
+import { handshake, refusalOf, type SecureSocket, secureContext, servedChain } from './transport/socket.ts';
 import { alertText, clientRefusal, connectionTrouble, serverRefusal, type TrustReason } from './transport/trust.ts';
 
 /** What an HTTP/2 server waits for before it sends anything: the client preface and an empty SETTINGS frame. */
@@ -40,10 +41,12 @@ export interface TlsProbeOptions {
  * - `closed`: the handshake succeeded, and then the server closed the connection without a TLS alert. A server that is
  *   shutting down does that, and so does a Node.js server that rejects the client certificate. Talos, etcd and
  *   Kubernetes send an alert.
+ * - `withheld`: the server ended the connection, but `credentials` had not been sent, so it has not judged them.
  * - `unreachable`: the TCP connection or the TLS handshake failed.
  * - `timeout`: the server did not respond in time.
  */
-export type TlsVerdict = 'accepted' | 'untrusted-server' | 'untrusted-client' | 'closed' | 'unreachable' | 'timeout';
+export type TlsVerdict =
+  'accepted' | 'untrusted-server' | 'untrusted-client' | 'closed' | 'withheld' | 'unreachable' | 'timeout';
 
 export interface TlsProbe {
   readonly verdict: TlsVerdict;
@@ -68,10 +71,18 @@ export async function probeTls(options: TlsProbeOptions): Promise<TlsProbe> {
   const context = secureContext(options.trust, options.credentials);
   const timeout = AbortSignal.timeout(options.timeoutMs ?? 5_000);
   const signal = options.signal === undefined ? timeout : AbortSignal.any([timeout, options.signal]);
-  const end = (found: Omit<TlsProbe, 'tookMs'>): TlsProbe => ({ ...found, tookMs: performance.now() - started });
+  let watched: WatchedSocket | undefined;
+  function end(found: Omit<TlsProbe, 'tookMs'>): TlsProbe {
+    const tookMs = performance.now() - started;
+    const isRefusal = found.verdict === 'untrusted-client' || found.verdict === 'closed';
+    if (!isRefusal || watched === undefined || watched.hasSentCertificate()) return { ...found, tookMs };
+    return { verdict: 'withheld', detail: `${NO_CERTIFICATE_SENT} (${found.detail})`, chain: found.chain, tookMs };
+  }
   let socket: SecureSocket;
   try {
-    socket = await openSocket(options, context, { alpn: options.alpn ?? ['h2'], signal });
+    const dialed = await dial(options, signal);
+    watched = options.credentials && watchCertificate(dialed);
+    socket = await handshake(watched?.stream ?? dialed, options, context, { alpn: options.alpn ?? ['h2'], signal });
   } catch (error) {
     return end({ ...judgeFailure(error, signal, 'no connection'), chain: [] });
   }

@@ -14,6 +14,7 @@ import {
 import { identityFor } from '../../pkg/kube/transport/identity.ts';
 import { fromKubeconfig } from '../../pkg/kube/transport/kubeconfig.ts';
 import { type Change, readMachineConfig, renderStage } from '../../pkg/machineconfig/index.ts';
+import { dial } from '../../pkg/net/index.ts';
 import {
   type CertificateAndKey,
   createServiceAccountKey,
@@ -26,7 +27,7 @@ import {
 } from '../../pkg/pki/index.ts';
 import { readKeyFingerprint, readPair } from '../../pkg/talos/fields.ts';
 import { parseTalosconfig, selectContext, writeTalosconfig } from '../../pkg/talos/talosconfig.ts';
-import { openSocket, refusalOf, secureContext, servedChain } from '../../pkg/talos/transport/socket.ts';
+import { refusalOf, handshake as secure, secureContext, servedChain } from '../../pkg/talos/transport/socket.ts';
 import { aMachineConfig, base64 } from '../builders/machine-config.ts';
 import { aNewBundle, bundleText } from '../builders/own-bundle.ts';
 import { aRawCa, commonName, ecKey, oid, type RawCa, rsaKey, sequence, text } from '../builders/raw-ca.ts';
@@ -95,7 +96,7 @@ export async function replaceCa(ca: RawCa): Promise<void> {
   expect(verifyChain(client.certificate, [old.certificate], { now, usage: 'client' })).toMatchObject({ ok: true });
   await handshake(old, client);
 
-  const change = { target: 'talos', old, new: await newCa('talos', now, old) } as const;
+  const change = { target: 'talos', old, new: await newCa('talos', now, old, false) } as const;
   expect(lintRotation([change], { now })).toEqual([]);
   expect(readMachineConfig(rotated(config, change)).talos).toMatchObject({
     issuing: change.new.certificate,
@@ -125,7 +126,9 @@ async function handshake(ca: CertificateAndKey, client: CertificateAndKey): Prom
     const endpoint = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
     const [[peer], socket] = await Promise.all([
       once(server, 'secureConnection'),
-      openSocket(endpoint, context, { alpn: [], signal: new AbortController().signal }),
+      dial(endpoint, AbortSignal.any([])).then((socket) =>
+        secure(socket, endpoint, context, { alpn: [], signal: AbortSignal.any([]) }),
+      ),
     ]);
     const [presented, refusal] = [servedChain(peer).length, refusalOf(socket.tls)];
     peer.destroy();

@@ -1,4 +1,5 @@
-import { isIP, type Socket } from 'node:net';
+import { isIP } from 'node:net';
+import type { Duplex } from 'node:stream';
 import {
   checkServerIdentity,
   connect as connectTls,
@@ -6,7 +7,7 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
-import { type Destination, dial } from '../../net/index.ts';
+import type { Destination } from '../../net/index.ts';
 import {
   type Certificate,
   type CertificateAndKey,
@@ -67,28 +68,19 @@ function createContext(trust: readonly Certificate[], credentials: CertificateAn
   });
 }
 
-/**
- * Connects and completes the TLS handshake. It also resolves for an untrusted peer, so that its certificate can be
- * reported. Only the handshake has been sent by then. Sessions are never resumed, so every connection is verified.
- *
- * @throws the Node.js or OpenSSL error, or the reason of `signal`
- */
-export async function openSocket(
-  endpoint: Endpoint,
-  context: SecureContext,
-  options: HandshakeOptions,
-): Promise<SecureSocket> {
-  return handshake(await dial(endpoint, options.signal), endpoint, context, options);
-}
-
 interface HandshakeOptions {
   readonly alpn: readonly string[];
   readonly signal: AbortSignal;
 }
 
-/** The TLS half of {@link openSocket}, on a connected socket. */
+/**
+ * Completes the TLS handshake. It also resolves for an untrusted peer, so that its certificate can be reported. Only
+ * the handshake has been sent by then. Sessions are never resumed, so every connection is verified.
+ *
+ * @throws the Node.js or OpenSSL error, or the reason of `signal`
+ */
 export function handshake(
-  socket: Socket,
+  socket: Duplex,
   endpoint: Endpoint,
   context: SecureContext,
   options: HandshakeOptions,
