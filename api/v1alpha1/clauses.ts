@@ -63,7 +63,6 @@ export const CLAUSES = {
   },
   meshInterruption: { cli: 'with --accept-mesh-interruption', browser: 'in the CLI with --accept-mesh-interruption' },
   omitTarget: { cli: 'leave the target out with --only', browser: 'leave the target out' },
-  talosAlone: { cli: 'Rotate it first with --only talos', browser: 'First rotate the Talos API CA alone' },
   generatedKeys: { cli: 'leave out --to', browser: 'let Ichor generate them' },
   merge: { cli: '(--merge also', browser: '(ichor cluster credentials --merge also' },
 } as const satisfies Record<string, Clause>;

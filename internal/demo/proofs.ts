@@ -2,7 +2,7 @@ import type { Target } from '../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import type { ConfigMapObject } from '../../pkg/kube/index.ts';
-import { issueLeaf, talosAdminProfile } from '../../pkg/pki/index.ts';
+import { issueLeaf, ownTalosProfile } from '../../pkg/pki/index.ts';
 import type { MachineStatus } from '../lab/status.ts';
 import { createChecks } from '../lane/checks.ts';
 import { type Connections, createConnections } from '../lane/connections.ts';
@@ -72,7 +72,7 @@ async function connected<T>(
   proxy: string | undefined,
   work: (connections: Connections) => Promise<T>,
 ): Promise<T> {
-  const credentials = await issueLeaf(talos, talosAdminProfile({ now: clock.now() }));
+  const credentials = await issueLeaf(talos, ownTalosProfile({ now: clock.now() }));
   using connections = createConnections(
     async () => ({ trust: [talos.certificate], credentials, endpoints: [] }),
     clock,

@@ -5,14 +5,12 @@ import {
   type Certificate,
   type CertificateAndKey,
   issueLeaf,
+  OWN_VALIDITY_MS,
+  ownTalosProfile,
   PkiError,
-  talosAdminProfile,
 } from '../../pkg/pki/index.ts';
 import type { Identity } from '../../pkg/talos/index.ts';
 import type { ClusterState } from './ports.ts';
-
-/** Our own client certificates last this long and are renewed after half of it. */
-const VALIDITY_MS = 12 * 3_600_000;
 
 /** Issues Ichor's short-lived client certificates. The simulator supplies pregenerated ones. */
 export type IssueLeaf = typeof issueLeaf;
@@ -45,8 +43,8 @@ export function createIdentities(clock: Clock, issue: IssueLeaf = issueLeaf): Id
     const known = issued.get(fingerprint);
     // If the clock was set back after a certificate was issued, the nodes reject that certificate as not yet valid.
     if (known !== undefined && now >= known.from && now < known.renewAt) return known.credentials;
-    const credentials = await issue(ca, { ...talosAdminProfile({ now }), validityMs: VALIDITY_MS });
-    issued.set(fingerprint, { credentials, from: now, renewAt: now + VALIDITY_MS / 2 });
+    const credentials = await issue(ca, ownTalosProfile({ now }));
+    issued.set(fingerprint, { credentials, from: now, renewAt: now + OWN_VALIDITY_MS / 2 });
     return credentials;
   }
 
@@ -79,7 +77,7 @@ function expiryError(authorities: readonly CertificateAndKey[], now: number): Pk
 }
 
 /** The Talos CAs that may be in use, the older first. */
-function talosAuthorities(state: ClusterState): CertificateAndKey[] {
+export function talosAuthorities(state: ClusterState): CertificateAndKey[] {
   const all = [state.previous?.talos, state.bundle.talos, state.record?.targets.talos].filter((ca) => ca !== undefined);
   const seen = new Set<string>();
   return all.filter(({ certificate }) => !seen.has(certificate.fingerprint) && seen.add(certificate.fingerprint));

@@ -164,7 +164,7 @@ describe('building a rehearsal lab from the files of a real cluster', () => {
   it("keeps the type and label of each CA's key when replaceKeys is set", async () => {
     using folder = aFolder();
     const keys = {
-      talos: { algorithm: 'ml-dsa-44', keyLabel: 'ML-DSA PRIVATE KEY' },
+      talos: { algorithm: 'ml-dsa-44', keyLabel: 'PRIVATE KEY' },
       kubernetes: { algorithm: 'ecdsa-p384', keyLabel: 'EC PRIVATE KEY' },
       etcd: { algorithm: 'ecdsa-p521', keyLabel: 'PRIVATE KEY' },
       'kubernetes-aggregator': { algorithm: 'rsa-2048', keyLabel: 'RSA PRIVATE KEY' },

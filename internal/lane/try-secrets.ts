@@ -5,7 +5,7 @@ import { joinSecretsOf } from '../../pkg/bundle/index.ts';
 import { findRemnants, REGISTRY } from '../../pkg/etcd/index.ts';
 import { acceptsToken, requestToken } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
-import { type Destination, dial, retryUnsent, secured, watchUnsent } from '../../pkg/net/index.ts';
+import { type Destination, dial, retryUnsent, secured, watchCertificate, watchUnsent } from '../../pkg/net/index.ts';
 import {
   type Certificate,
   type CertificateAndKey,
@@ -15,8 +15,8 @@ import {
   issueLeaf,
   joinFingerprints,
   kubernetesAdminProfile,
+  ownTalosProfile,
   signToken,
-  talosAdminProfile,
   toPkcs8,
   trusting,
 } from '../../pkg/pki/index.ts';
@@ -58,7 +58,7 @@ export async function trySecrets(
   }
 
   await attempt('talos', 'apid', async () =>
-    tls(50_000, current.talos, await issueLeaf(tried.talos, talosAdminProfile({ now }))),
+    tls(50_000, current.talos, await issueLeaf(tried.talos, ownTalosProfile({ now }))),
   );
   await attempt('cluster-identity', 'discovery', async () => {
     const loaded = (await connections.talos(machine, (client) => client.get(DISCOVERY_CONFIG)))?.spec.identity;
@@ -133,7 +133,7 @@ async function sendReview(
   const { host, port, ca } = server;
   const identity = client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() };
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const socket = await dial(server, signal);
+  const { stream: socket, hasSentCertificate } = watchCertificate(await dial(server, signal));
   const tls = await secured(connect({ socket, host, ...trusting([ca]), ...identity }), signal, pauseMs);
   const options = {
     host,
@@ -148,7 +148,7 @@ async function sendReview(
     const sent = request(options, (reply) => {
       const { statusCode } = reply.resume();
       if (statusCode === 201) resolve('works');
-      else resolve(statusCode === 401 ? 'refused' : 'unknown');
+      else resolve(statusCode === 401 && (client === undefined || hasSentCertificate()) ? 'refused' : 'unknown');
     });
     watchUnsent(sent)
       .on('error', reject)

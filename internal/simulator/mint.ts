@@ -8,6 +8,7 @@ import {
   createServiceAccountKey,
   type Fingerprint,
   issueLeaf,
+  type KeyAlgorithm,
   keyFingerprint,
   type LeafProfile,
   Secret,
@@ -49,6 +50,8 @@ export interface Mint extends Issuer {
 
 /** Overrides for the dates of the pre-generated CAs, and for which of them clusters start with. */
 export interface MintOptions {
+  /** The key type of every CA. Defaults to those of Talos 1.14. */
+  readonly algorithm?: KeyAlgorithm;
   /** When the simulations start, in milliseconds since the epoch. Defaults to {@link WORLD_START}. */
   readonly startsAt?: number;
   /** When a CA was created. Defaults to a day before the start. Each CA is valid for 3,650 days. */
@@ -59,7 +62,7 @@ export interface MintOptions {
 
 /** Pre-generates the certificates that simulations share, with `generations` CAs for each CA target. */
 export async function createMint(generations = 3, options: MintOptions = {}): Promise<Mint> {
-  const { startsAt = WORLD_START, madeAt, bornWith } = options;
+  const { startsAt = WORLD_START, madeAt, bornWith, algorithm } = options;
   // Options for cached leaves: long-lived, and signed even by an expired CA. `issue` checks CA expiry on each call.
   const lasting = { now: startsAt, validityMs: 3_000 * DAY_MS, anySigner: true };
   const cas = new Map<CaTarget, CertificateAndKey[]>();
@@ -69,7 +72,10 @@ export async function createMint(generations = 3, options: MintOptions = {}): Pr
   const stock = new Map<string, Promise<CertificateAndKey>>();
   for (const target of CA_TARGETS) {
     for (let generation = 0; generation < generations; generation += 1) {
-      const ca = await createCa(target, { now: madeAt?.(target, generation) ?? startsAt - DAY_MS });
+      const ca = await createCa(target, {
+        now: madeAt?.(target, generation) ?? startsAt - DAY_MS,
+        ...(algorithm && { algorithm }),
+      });
       cas.set(target, [...(cas.get(target) ?? []), ca]);
       const subject = { cn: `simulated ${target}` };
       const leaf = await issueLeaf(ca, { subject, usages: ['server', 'client'], ...lasting });

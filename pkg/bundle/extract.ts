@@ -34,6 +34,8 @@ export interface ExtractOptions extends OpenBundleOptions {
    * several bundles in a file.
    */
   readonly successorOf?: SecretsBundle;
+  /** Also reads a machine config from the middle of a rotation, for the secrets that it signs with. */
+  readonly midRotation?: boolean;
   /** With `successorOf`, the `secretsFingerprint` of the bundle that an earlier run chose. */
   readonly chosen?: string | undefined;
   /** The Terraform resource address or the Secret name of the wanted bundle. */
@@ -99,8 +101,9 @@ function candidatesIn(text: string, options: ExtractOptions): Candidate[] {
   if (unusable !== undefined) throw new BundleError('unsupported', { path }, unusable);
   const documents = json === undefined ? manifestsIn(text) : [json];
   const saved = savedConfigs(documents.flat());
-  if (saved.length > 0) return fromSavedConfigs(saved, path);
-  if (documents.some((document) => fieldAt(document, 'machine') !== undefined)) return [fromConfig(text, path)];
+  if (saved.length > 0) return fromSavedConfigs(saved, options);
+  if (documents.some((document) => fieldAt(document, 'machine') !== undefined))
+    return [fromConfig(text, path, options)];
   const objects = documents.flatMap((document) => [document, ...listAt(document, 'items')]);
   const fromClusterApi = fromSecrets(
     objects.filter((object) => stringAt(object, 'kind') === 'Secret'),
@@ -151,10 +154,10 @@ function fromState(kind: 'terraform' | 'pulumi', secrets: readonly StateSecrets[
   }));
 }
 
-function fromConfig(config: string, path: string): Candidate {
+function fromConfig(config: string, path: string, { midRotation = false }: ExtractOptions): Candidate {
   return {
     kind: 'machine-config',
-    bundle: bundlePartsOf(config, path),
+    bundle: bundlePartsOf(config, path, { midRotation }),
     pems: pemsInConfig(config, path),
     config: Secret.of('machine-config', config),
   };
@@ -164,12 +167,13 @@ function fromConfig(config: string, path: string): Candidate {
  * Extracts the distinct bundles from saved machine configs. Workers hold no bundle, so their configs are skipped if
  * there is one from a control plane.
  */
-function fromSavedConfigs(saved: readonly SavedConfig[], path: string): Candidate[] {
+function fromSavedConfigs(saved: readonly SavedConfig[], options: ExtractOptions): Candidate[] {
+  const { path } = options;
   const isWorker = ({ config }: SavedConfig): boolean =>
     manifestsIn(config).some((document) => stringAt(document, 'machine', 'type') === 'worker');
   const planes = limited(saved, path).filter((each) => !isWorker(each));
   const found = (planes.length > 0 ? planes : saved).map(({ node, config }) => ({
-    ...fromConfig(config, `${path} (spec${node === undefined ? '' : ` of ${node}`})`),
+    ...fromConfig(config, `${path} (spec${node === undefined ? '' : ` of ${node}`})`, options),
     resource: node,
   }));
   return [...Map.groupBy(found, ({ bundle }) => secretsFingerprint(bundle)).values()].flatMap((same) => same[0] ?? []);

@@ -13,7 +13,7 @@ export { differingTargets, hasFingerprint, otherThan, secretFingerprints, secret
 export { type BundleDocument, openBundle } from './document.ts';
 export { type AgeCredentials, createEnvelope, type Envelope, isAgeEncrypted } from './envelope.ts';
 export { BundleError, type BundleErrorKind } from './error.ts';
-export { type BundleSource, type Extracted, extractBundle, SOURCE_KINDS } from './extract.ts';
+export { type BundleSource, type Extracted, type ExtractOptions, extractBundle, SOURCE_KINDS } from './extract.ts';
 export {
   backupKey,
   bundleFingerprint,

@@ -97,8 +97,10 @@ export const TALOS_FEATURES = {
   // Behaviour
   /** Talos reads PKCS #8 keys, and a worker can use a Talos CA that is not Ed25519. */
   anyKeyType: { since: 10, patch: 3 },
-  /** Talos generates CAs with stronger keys than Ed25519 and P-256. A lab takes P-384, which the release notes name. */
+  /** Talos generates P-384 CAs, in place of Ed25519 and P-256. */
   strongerCas: { since: 15 },
+  /** trustd signs a worker's request whose key has another type than the CA's. */
+  signsAnyRequest: { since: 15 },
   /** The Talos CA can have an ML-DSA key. */
   mlDsa: { since: 15 },
   /** In metal mode, the API does not show the STATE partition. */

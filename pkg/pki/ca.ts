@@ -90,6 +90,11 @@ export function successorAlgorithm(old: Certificate): KeyAlgorithm {
   );
 }
 
+/** P-384, if a CA has a weaker key of the types that Talos made before 1.15. */
+export function strongerAlgorithm({ algorithm }: Certificate): KeyAlgorithm | undefined {
+  return ['ed25519', 'ecdsa-p256', 'other:secp224r1'].includes(algorithm) ? 'ecdsa-p384' : undefined;
+}
+
 /** The type of a certificate's key as messages name it, such as `ecdsa-p384` or `ml-dsa-65`. */
 export function keyTypeName({ algorithm }: Certificate): string {
   return algorithm.replace(/^other:/, '');

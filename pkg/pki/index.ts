@@ -1,5 +1,13 @@
 // The public API of this package.
-export { type CaTarget, type CreateCaOptions, createCa, keyTypeName, successorAlgorithm, successorName } from './ca.ts';
+export {
+  type CaTarget,
+  type CreateCaOptions,
+  createCa,
+  keyTypeName,
+  strongerAlgorithm,
+  successorAlgorithm,
+  successorName,
+} from './ca.ts';
 export {
   type BundleProblem,
   type BundleScan,
@@ -65,6 +73,8 @@ export {
   issueLeaf,
   kubernetesAdminProfile,
   type LeafProfile,
+  OWN_VALIDITY_MS,
+  ownTalosProfile,
   signRequest,
   talosAdminProfile,
 } from './leaf.ts';
@@ -81,6 +91,7 @@ export { type CaChange, type LintRotationOptions, lintRotation } from './lint-ro
 export { isMlDsa } from './ml-dsa.ts';
 // Internal: for readers and writers of whole files, and for tests.
 export { type PemBlock, type PemProblem, type PemScan, parsePem, scanPem, writePemBlock } from './pem.ts';
+export { isWithheld, presentable } from './presentable.ts';
 export {
   keyAlgorithm,
   keyFingerprint,

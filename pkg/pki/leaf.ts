@@ -3,9 +3,10 @@ import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { PkiError } from './errors.ts';
 import { type KeyAlgorithm, keyTypeOf } from './key-types.ts';
 import { actsAsCa, fieldsOf, type LintRule, lintCa } from './lint.ts';
+import { isMlDsa } from './ml-dsa.ts';
 import { generatePrivateKey, keyObjectOf, writePrivateKey } from './private-key.ts';
 import { readRequest } from './request.ts';
-import { type NameParts, signCertificate } from './sign.ts';
+import { type CertificateTemplate, type NameParts, signCertificate } from './sign.ts';
 import { allows } from './verify.ts';
 import { type KeyUsageName, readX509 } from './x509-fields.ts';
 
@@ -28,6 +29,8 @@ export interface LeafProfile {
   readonly backdateMs?: number;
   /** Signs even with a CA that {@link lintCa} refuses. For certificates that are meant to be rejected. */
   readonly anySigner?: boolean;
+  /** Set if Ichor itself presents the certificate. Under an ML-DSA CA, it then gets an intermediate. */
+  readonly isOwn?: boolean;
   /** The source of the serial number. Defaults to the system's random generator. */
   readonly random?: (bytes: number) => Uint8Array;
 }
@@ -43,8 +46,25 @@ const HOUR_MS = 3_600_000;
  */
 export async function issueLeaf(ca: CertificateAndKey, profile: LeafProfile): Promise<CertificateAndKey> {
   if (profile.anySigner !== true) checkSigner(ca, profile.now, profile.usages);
-  const key = await generatePrivateKey(leafAlgorithm(ca));
-  return { certificate: await certify(ca, profile, key), key: writePrivateKey(key) };
+  const needsIntermediate = profile.isOwn === true && isMlDsa(ca.certificate.algorithm);
+  const signer = needsIntermediate ? await issueIntermediate(ca, profile) : ca;
+  const key = await generatePrivateKey(leafAlgorithm(signer));
+  return {
+    certificate: await certify(signer, profile, key),
+    key: writePrivateKey(key),
+    ...(needsIntermediate && { intermediates: [signer.certificate] }),
+  };
+}
+
+/**
+ * Issues a P-384 CA with the usages and dates of one leaf, so that ML-DSA does not sign the leaf (see presentable.ts).
+ * Its key signs only that leaf, and is then dropped.
+ */
+async function issueIntermediate(ca: CertificateAndKey, profile: LeafProfile): Promise<CertificateAndKey> {
+  const key = await generatePrivateKey('ecdsa-p384');
+  const own = { subject: { cn: 'ichor' }, keyUsages: ['keyCertSign'] } as const;
+  const certificate = await certify(ca, { ...profile, ...own }, key, { isCa: true, subjectKeyId: randomBytes(20) });
+  return { certificate, key: writePrivateKey(key) };
 }
 
 /**
@@ -85,7 +105,12 @@ function checkSigner(ca: CertificateAndKey, now: number, usages: LeafProfile['us
   throw new PkiError('refused', `nothing was signed: ${messages.join('; ')}`);
 }
 
-function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): Promise<Certificate> {
+function certify(
+  ca: CertificateAndKey,
+  profile: LeafProfile,
+  key: KeyObject,
+  kind: Pick<CertificateTemplate, 'isCa' | 'subjectKeyId'> = { isCa: false },
+): Promise<Certificate> {
   const { now, subject, usages, dns, ips, random = randomBytes } = profile;
   const issuer = readX509(ca.certificate.der);
   const backdateMs = profile.backdateMs ?? (usages.includes('client') ? 5 * 60_000 : 0);
@@ -98,7 +123,7 @@ function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): P
       notAfter: Math.min(now + (profile.validityMs ?? 24 * HOUR_MS), ca.certificate.notAfter),
       keyUsages: profile.keyUsages ?? ['digitalSignature'],
       extendedKeyUsages: usages,
-      isCa: false,
+      ...kind,
       authorityKeyId: issuer.subjectKeyId,
       dns,
       ips,
@@ -111,6 +136,14 @@ function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): P
 export function talosAdminProfile(options: { readonly now: number; readonly roles?: readonly string[] }): LeafProfile {
   const subject = { o: options.roles ?? ['os:admin'] };
   return { subject, usages: ['client'], validityMs: 8_760 * HOUR_MS, now: options.now };
+}
+
+/** How long the certificates last that Ichor keeps in memory for its own connections to Talos. */
+export const OWN_VALIDITY_MS: number = 12 * HOUR_MS;
+
+/** The certificate that Ichor itself presents to Talos. It never goes into a talosconfig. */
+export function ownTalosProfile(options: Parameters<typeof talosAdminProfile>[0]): LeafProfile {
+  return { ...talosAdminProfile(options), validityMs: OWN_VALIDITY_MS, isOwn: true };
 }
 
 /** The certificate in the kubeconfig that `talosctl kubeconfig` gives. */

@@ -1,12 +1,14 @@
 import { X509Certificate } from 'node:crypto';
 import type { Certificate, CertificateAndKey } from './certificate.ts';
 import { KEY_ALGORITHMS, KEY_TYPES, type KeyAlgorithm, keyTypeOf } from './key-types.ts';
-import { keyFits } from './private-key.ts';
+import { isMlDsa } from './ml-dsa.ts';
+import { keyFits, keyLabel } from './private-key.ts';
 import { EXTENDED_KEY_USAGES, EXTENSIONS, NAME_CONSTRAINTS, readX509, type X509Fields } from './x509-fields.ts';
 
 /** The rules that a certificate can violate. */
 export type LintRule =
   | 'key-mismatch'
+  | 'key-label'
   | 'not-a-ca'
   | 'path-length'
   | 'expired'
@@ -92,6 +94,10 @@ export function lintCa(
     const found = check(subject);
     return found === undefined ? [] : [problem(options.name, certificate, rule, found)];
   });
+  if (ca.key !== undefined && isMlDsa(certificate.algorithm) && keyLabel(ca.key) !== 'PRIVATE KEY') {
+    const found = 'has an ML-DSA key under a PEM label that Talos cannot read. Change the label to PRIVATE KEY';
+    problems.unshift(problem(options.name, certificate, 'key-label', found));
+  }
   if (ca.key !== undefined && !keyFits(certificate, ca.key)) {
     problems.unshift(problem(options.name, certificate, 'key-mismatch', 'does not match its private key'));
   }
@@ -116,9 +122,11 @@ export function problem(name: string, certificate: Certificate, rule: LintRule, 
   return { certificate: title, rule, message: `${title} ${found}` };
 }
 
-function checkPathLength({ fields }: Subject): string | undefined {
+function checkPathLength({ certificate, fields }: Subject): string | undefined {
   const length = fields.basicConstraints?.pathLength;
-  // Any path length is fine on a CA: zero still allows leaves, which are all that a cluster CA signs.
+  if (length === 0 && isMlDsa(certificate.algorithm))
+    return 'has an ML-DSA key and a path length of 0. Ichor connects through an intermediate of such a CA, so allow 1';
+  // Otherwise any path length is fine on a CA: zero still allows leaves, which are all that a cluster CA signs.
   if (length === undefined || fields.basicConstraints?.isCa) return undefined;
   return `states a path length of ${length} without being a CA`;
 }

@@ -1,7 +1,7 @@
-import { randomBytes } from 'node:crypto';
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { aCa, MADE_AT } from '../../test/builders/certificates.ts';
+import { aCa, anOddCertificate, MADE_AT } from '../../test/builders/certificates.ts';
 import { run } from '../../test/support/run.ts';
 import { childrenOf, readDer } from './der.ts';
 import { KEY_ALGORITHMS, keyFamily } from './key-types.ts';
@@ -32,27 +32,33 @@ const [seed, expanded] = [pkcs8.subarray(-32), der(0x04, randomBytes(4_032))];
 const both = holding(der(0x30, der(0x04, seed), expanded));
 
 describe('the PEM label of an ML-DSA key', () => {
-  it.each(['', 'ML-DSA ', 'ML-DSA-65 ', 'MLDSA65 ', 'ML DSA ', 'ML_DSA_65 ', 'POST-QUANTUM ', 'ML-DSA-'])(
-    'may be %sPRIVATE KEY',
+  const rulesFor = (label: string) =>
+    lintCa({ ...ca, key: parsePrivateKey(writePemBlock(label, pkcs8)) }, { now: MADE_AT, name: 'the CA' }).map(
+      ({ rule }) => rule,
+    );
+
+  it('may be PRIVATE KEY', () => {
+    expect(rulesFor('PRIVATE KEY')).toEqual([]);
+  });
+
+  it.each(['ML-DSA ', 'ML-DSA-65 ', 'MLDSA65 ', 'ML DSA ', 'ML_DSA_65 ', 'POST-QUANTUM ', 'ML-DSA-'])(
+    'must not be %sPRIVATE KEY on a new CA, although a stored key still opens',
     (prefix) => {
       const pem = writePemBlock(`${prefix}PRIVATE KEY`, pkcs8);
       const key = parsePrivateKey(pem);
 
-      expect([key.expose(), keyLabel(key), keyFits(ca.certificate, key)]).toEqual([pem, `${prefix}PRIVATE KEY`, true]);
+      expect(rulesFor(`${prefix}PRIVATE KEY`)).toEqual(['key-label']);
+      expect([key.expose(), keyFits(ca.certificate, key)]).toEqual([pem, true]);
       expect(toPkcs8(key).expose()).toBe(ca.key.expose());
     },
   );
 
-  it.each([
-    ...['EC', 'RSA', 'ED25519', 'ED448', 'DSA', 'SLH-DSA', 'ML-KEM', 'OPENSSH', 'ML-DSA-44', 'MLDSA87'],
-    ...['ENCRYPTED', 'ENCRYPTED ML-DSA', 'ML-DSA ENCRYPTED'],
-  ])('must not be %s PRIVATE KEY', (prefix) => {
-    expect(() => parsePrivateKey(writePemBlock(`${prefix} PRIVATE KEY`, pkcs8))).toThrow(/another algorithm|encrypted/);
-  });
-
-  it('must end in PRIVATE KEY', () => {
-    expect(() => parsePrivateKey(writePemBlock('ML-DSA KEY', pkcs8))).toThrow('must end in PRIVATE KEY');
-  });
+  it.each(['EC PRIVATE KEY', 'RSA PRIVATE KEY', 'ED25519 PRIVATE KEY', 'ENCRYPTED PRIVATE KEY', 'ML-DSA KEY'])(
+    'is not read if it is %s',
+    (label) => {
+      expect(() => parsePrivateKey(writePemBlock(label, pkcs8))).toThrow(/label must be PRIVATE KEY|encrypted/);
+    },
+  );
 
   it('is refused on any other key', async () => {
     const other = parsePem((await aCa('talos')).key.expose())[0].bytes;
@@ -79,12 +85,27 @@ describe('the form of an ML-DSA key', () => {
 
 describe('an ML-DSA CA', () => {
   it.each(KEY_ALGORITHMS.filter(isMlDsa))('gives a leaf its %s and the label PRIVATE KEY', async (algorithm) => {
-    const signer = await aCa('talos', { algorithm, keyLabel: 'ML-DSA PRIVATE KEY' });
+    const signer = await aCa('talos', { algorithm });
 
     const leaf = await issueLeaf(signer, talosAdminProfile({ now: MADE_AT }));
 
     expect([leaf.certificate.algorithm, keyLabel(leaf.key)]).toEqual([algorithm, 'PRIVATE KEY']);
     expect(keyFamily(leaf.certificate)).toBe(algorithm);
+  });
+
+  it.each([
+    [0, ['path-length']],
+    [1, []],
+  ])('must allow the intermediate that Ichor connects through: path length %i', async (pathLength, rules) => {
+    const signingAlgorithm = { name: 'ML-DSA-44' };
+    const pair = generateKeyPairSync('ml-dsa-44');
+    const keys = {
+      publicKey: pair.publicKey.toCryptoKey(signingAlgorithm, true, ['verify']),
+      privateKey: pair.privateKey.toCryptoKey(signingAlgorithm, true, ['sign']),
+    };
+    const { certificate } = await anOddCertificate({ keys, signingAlgorithm, pathLength });
+
+    expect(lintCa({ certificate }, { now: MADE_AT, name: 'it' }).map(({ rule }) => rule)).toEqual(rules);
   });
 
   it('is refused as an intermediate under another parameter set', async () => {

@@ -1,5 +1,4 @@
-// What only ML-DSA keys need: Go reads one encoding of them, Talos's PEM label for them is not fixed, and not every
-// Node.js has them.
+// What only ML-DSA keys need: Go reads one encoding of them, and not every Node.js has them.
 import { generateKeyPairSync } from 'node:crypto';
 import { childrenOf, type DerValue, dottedOid, readDer } from './der.ts';
 import { PkiError } from './errors.ts';
@@ -9,9 +8,6 @@ import { type CertificateAlgorithm, KEY_ALGORITHMS, KEY_TYPES, type KeyAlgorithm
 const SEED = [0x80, 32] as const;
 
 const SEED_ONLY = '-provparam ml-dsa.output_formats=seed-only';
-
-/** Words in a PEM label that name another algorithm, another container or an encryption. */
-const FOREIGN_WORD = /^(?:RSA|EC|ECDSA|ECDH|ED|EDDSA|X|DSA|DH|SM|(?:ML)?KEM|SLH(?:DSA)?|(?:OPEN)?SSH|PGP|ENCRYPT.*)$/;
 
 export function isMlDsa(algorithm: CertificateAlgorithm): boolean {
   return keyTypeOf(algorithm)?.family === 'ML-DSA';
@@ -28,16 +24,6 @@ export function mlDsaIn(der: Uint8Array): KeyAlgorithm | undefined {
   }
 }
 
-/** Whether a key of this parameter set may have this PEM label. */
-export function isMlDsaLabel(label: string, algorithm: KeyAlgorithm): boolean {
-  if (!label.endsWith('PRIVATE KEY')) return false;
-  const rest = label.toUpperCase().replaceAll(/ML\W?_?DSA[\W_]?(\d*)/g, (_, set: string) =>
-    // Another parameter set is another algorithm.
-    set === '' || algorithm.endsWith(`-${set}`) ? ' ' : ' DSA ',
-  );
-  return !rest.split(/[^A-Z]+/).some((word) => FOREIGN_WORD.test(word));
-}
-
 /** Why Go cannot read this ML-DSA key in PKCS #8, and the cure. Undefined if it holds only its seed. */
 export function mlDsaFormProblem(pkcs8: Uint8Array, algorithm: KeyAlgorithm): string | undefined {
   const key = privateKeyOf(pkcs8);
@@ -45,7 +31,7 @@ export function mlDsaFormProblem(pkcs8: Uint8Array, algorithm: KeyAlgorithm): st
   const found = `Talos reads an ML-DSA key only as PKCS #8 with the seed alone, and this ${algorithm} key`;
   return seedOf(key) === undefined
     ? `${found} has no seed in that form. If the original has one, convert that with OpenSSL 3.5 or later: openssl pkey ${SEED_ONLY} -in KEY. Otherwise make a new CA, with a key from: openssl genpkey -algorithm ${algorithm} ${SEED_ONLY}`
-    : `${found} also holds its expanded form. Convert it with OpenSSL 3.5 or later, after changing any other PEM label to PRIVATE KEY: openssl pkey ${SEED_ONLY} -in KEY`;
+    : `${found} also holds its expanded form. Convert it with OpenSSL 3.5 or later: openssl pkey ${SEED_ONLY} -in KEY`;
 }
 
 /** Drops the expanded key, which some versions of Node.js and OpenSSL write beside the seed. */

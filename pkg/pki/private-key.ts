@@ -13,7 +13,7 @@ import {
   type KeyForm,
   type KeyType,
 } from './key-types.ts';
-import { isMlDsa, isMlDsaLabel, mlDsaFormProblem, mlDsaIn, requireMlDsa, withSeedOnly } from './ml-dsa.ts';
+import { isMlDsa, mlDsaFormProblem, mlDsaIn, requireMlDsa, withSeedOnly } from './ml-dsa.ts';
 import { parsePem, writePemBlock } from './pem.ts';
 import { type PrivateKeyPem, Secret } from './secret.ts';
 
@@ -131,7 +131,9 @@ export function keyFits(certificate: Certificate, key: PrivateKeyPem): boolean {
 
 function decodeBlock(label: string, bytes: Uint8Array, where?: string): KeyObject {
   const mlDsa = mlDsaIn(bytes);
-  const isGeneric = label === GENERIC.label || (mlDsa !== undefined && isMlDsaLabel(label, mlDsa));
+  // Earlier releases stored ML-DSA keys under other labels. Such a rotation must open to be aborted; `lintCa` stops it.
+  const isMisnamed = mlDsa !== undefined && label.endsWith(GENERIC.label) && !FORMS.has(label);
+  const isGeneric = label === GENERIC.label || isMisnamed;
   const form = isGeneric ? GENERIC.form : FORMS.get(label);
   if (label === 'ENCRYPTED PRIVATE KEY') {
     throw new PkiError('invalid-key', 'the private key is encrypted: decrypt it first (openssl pkey -in …)', { where });
@@ -139,7 +141,7 @@ function decodeBlock(label: string, bytes: Uint8Array, where?: string): KeyObjec
   if (mlDsa !== undefined) {
     const problem = isGeneric
       ? mlDsaFormProblem(bytes, mlDsa)
-      : `the ${label} block holds a key of another algorithm: ${mlDsa}. Its label must end in PRIVATE KEY, and name no other algorithm and no encryption`;
+      : `the ${label} block holds a key of another algorithm: ${mlDsa}. Its label must be PRIVATE KEY`;
     if (problem !== undefined) throw new PkiError('invalid-key', problem, { where });
     requireMlDsa(mlDsa, where);
   }

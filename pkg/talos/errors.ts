@@ -80,6 +80,14 @@ export function isTalosError(error: unknown, ...kinds: readonly TalosErrorKind[]
 /** The error code for a node that rejects the dates of a client certificate that is valid by this host's clock. */
 export const CLOCKS_DIFFER_CODE = 'ERR_CLOCKS_DIFFER';
 
+/** The error code for a handshake in which the client had a certificate, but did not send it. */
+export const WITHHELD_CODE = 'ERR_CERTIFICATE_WITHHELD';
+
+/** True if the node never saw the client certificate. Another one may still work. */
+export function isWithheldError(error: unknown): boolean {
+  return codesOf(error).includes(WITHHELD_CODE);
+}
+
 /** True if the node's certificate is from a trusted CA, but does not list the address that was dialed. */
 export function isWrongNameError(error: unknown): boolean {
   return codesOf(error).includes('ERR_TLS_CERT_ALTNAME_INVALID');

@@ -4,10 +4,8 @@ import type { BundleDocument } from '../../pkg/bundle/index.ts';
 import { KEY_TYPES, type KeyAlgorithm } from '../../pkg/pki/index.ts';
 
 /** A new bundle in which every CA that may have this type of key has one. */
-export function aBundleOf(algorithm: KeyAlgorithm, keyLabel?: string, now = Date.now()): Promise<BundleDocument> {
-  return newBundle(now, (target) =>
-    target === 'talos' || !KEY_TYPES[algorithm].isTalosOnly ? { algorithm, keyLabel } : {},
-  );
+export function aBundleOf(algorithm: KeyAlgorithm, now = Date.now()): Promise<BundleDocument> {
+  return newBundle(now, (target) => (target === 'talos' || !KEY_TYPES[algorithm].isTalosOnly ? { algorithm } : {}));
 }
 
 /** Starts a lab of Talos 1.15 on a bundle, in this process. */

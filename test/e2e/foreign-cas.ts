@@ -26,8 +26,8 @@ export async function anEcCa(curve: string, encoding: 'named_curve' | 'explicit'
   return { crt: await read('crt'), key: await read('key') };
 }
 
-/** An ML-DSA-65 CA whose key has this PEM label. */
-export async function anMlDsaCa(label: string): Promise<EncodedCa> {
+/** An ML-DSA-65 CA. */
+export async function anMlDsaCa(): Promise<EncodedCa> {
   const signingAlgorithm = { name: 'ML-DSA-65' };
   const keys = (await webcrypto.subtle.generateKey(signingAlgorithm, true, ['sign', 'verify'])) as CryptoKeyPair;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -43,7 +43,7 @@ export async function anMlDsaCa(label: string): Promise<EncodedCa> {
     ],
   });
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
-  return { crt: btoa(`${certificate.toString('pem')}\n`), key: btoa(key.replaceAll('PRIVATE KEY', label)) };
+  return { crt: btoa(`${certificate.toString('pem')}\n`), key: btoa(key) };
 }
 
 /** Nine new secrets from talosctl. */

@@ -39,20 +39,32 @@ export async function clientCertificate(ca: { crt: string; key: string }, subjec
   return { cert: await read('cert'), key: await read('key') };
 }
 
-/** The system's openssl may be too old for ML-DSA. */
+/**
+ * The system's openssl may be too old for ML-DSA. And Node.js sends Go no leaf that ML-DSA has signed, so this one is
+ * under a classic intermediate.
+ */
 async function mlDsaClientCertificate(caPem: string, caKey: KeyObject, subject: string): Promise<Pair> {
-  const signingAlgorithm = { name: `${caKey.asymmetricKeyType}`.toUpperCase() };
-  const keys = await webcrypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, ['sign', 'verify']);
+  const mlDsa = { name: `${caKey.asymmetricKeyType}`.toUpperCase() };
+  const generate = () => webcrypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, ['sign', 'verify']);
+  const [middle, keys] = [await generate(), await generate()];
+  const intermediate = await x509.X509CertificateGenerator.create({
+    subject: 'CN=leak-check',
+    issuer: new x509.X509Certificate(caPem).subjectName,
+    publicKey: middle.publicKey,
+    signingKey: caKey.toCryptoKey(mlDsa, false, ['sign']),
+    signingAlgorithm: mlDsa,
+    extensions: [new x509.BasicConstraintsExtension(true, undefined, true)],
+  });
   const certificate = await x509.X509CertificateGenerator.create({
     subject: subject.slice(1).replaceAll('/', ', '),
-    issuer: new x509.X509Certificate(caPem).subjectName,
+    issuer: intermediate.subjectName,
     publicKey: keys.publicKey,
-    signingKey: caKey.toCryptoKey(signingAlgorithm, false, ['sign']),
-    signingAlgorithm,
+    signingKey: middle.privateKey,
+    signingAlgorithm: { name: 'ECDSA', hash: 'SHA-256' },
     extensions: [new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth])],
   });
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
-  return { cert: certificate.toString('pem'), key };
+  return { cert: `${certificate.toString('pem')}\n${intermediate.toString('pem')}\n`, key };
 }
 
 /** One HTTP/2 connection, which is never reopened. */

@@ -9,19 +9,21 @@ import { talosCluster } from '../talos/cluster.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { anMlDsaCa, withCas } from './foreign-cas.ts';
-import { UNATTENDED } from './key-type-steps.ts';
+import { abortAndExpectRestored, bundleOf, ownersFile, p384Site, UNATTENDED } from './key-type-steps.ts';
 import { terminalIn } from './terminal.ts';
+
+// This variant reports Talos 1.15, so Ichor gives it an ML-DSA CA, but it cannot sign with one.
+const talos = '1.14-etcd-restart';
 
 describeReal('a control plane that cannot read its new Talos CA', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   it('survives a reboot once machine.ca is restored by hand', { timeout: 1_800_000 }, async () => {
     await using stack = new AsyncDisposableStack();
-    const talos = '1.14-ml-dsa';
     const cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 0, talos, name: 'byhand' }));
     const directory = stack.use(await operatorDirectory(cluster));
     const { start, run } = terminalIn(directory.path, stack);
     const talosctl = async (line: string) => succeeded(line, await cluster.talosctl(line.split(' ')));
     const bundle = () => readFile(join(directory.path, 'secrets.yaml'), 'utf8');
-    const os = await anMlDsaCa('ML-DSA PRIVATE KEY');
+    const os = await anMlDsaCa();
     const files = stack.use(await folderOf({ 'next.yaml': withCas(await bundle(), { os }) })).path;
     const rotation = start(`cluster rotate --only talos --to ${files}/next.yaml ${UNATTENDED}`);
     await expect.poll(rotation.output, { timeout: 600_000 }).toContain('logs controller-runtime');
@@ -40,5 +42,25 @@ describeReal('a control plane that cannot read its new Talos CA', { tools: RIG_T
     await expect.poll(() => cluster.machine('cp1').bootId()).not.toBe(boot);
     await cluster.healthy();
     expect(await talosctl('version')).toContain('v1.15');
+  });
+});
+
+describeReal('a 3+1 cluster that cannot read its new Talos CA', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+  const given = p384Site(talos, 'unusable');
+
+  it('is restored by an abort', { timeout: 1_200_000 }, async () => {
+    const site = given();
+    const [old, unreadable] = [await bundleOf(site), await anMlDsaCa()];
+    const source = await ownersFile(site, 'next.yaml', withCas(old, { os: unreadable }));
+
+    const rotation = site.start(`cluster rotate --only talos --to ${source} ${UNATTENDED}`);
+
+    await expect.poll(rotation.output, { timeout: 600_000 }).toContain('logs controller-runtime');
+    rotation.kill9();
+    await rotation.ended;
+    const advice = await site.run('operation explain');
+    expect(advice).toContain('ichor operation abort');
+    expect(advice).not.toMatch(/talosctl[^\n]* reboot/);
+    await abortAndExpectRestored(site, old, unreadable.crt);
   });
 });

@@ -12,7 +12,7 @@ import { createSilentLogger } from '../../internal/telemetry/index.ts';
 import { caOf, differingTargets, openBundle, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createKubeClient, fromKubeconfig, whoAmI } from '../../pkg/kube/index.ts';
-import { isMlDsa, KEY_TYPES, type KeyAlgorithm, keyLabel } from '../../pkg/pki/index.ts';
+import { KEY_TYPES, type KeyAlgorithm, keyLabel } from '../../pkg/pki/index.ts';
 import * as privateKeys from '../../pkg/pki/private-key.ts';
 import { createTalosMachine, proxyOfContext, readTalosconfigFile, selectContext } from '../../pkg/talos/index.ts';
 import { aCliEnvironment } from '../builders/cli.ts';
@@ -90,15 +90,20 @@ async function aController(path: string): Promise<AsyncDisposable> {
 export const SAMPLED: readonly KeyAlgorithm[] = ['ecdsa-p384', 'ml-dsa-44'];
 
 export function testEveryUse(algorithms: readonly KeyAlgorithm[]): void {
-  it.concurrent.each(algorithms)('every use of a CA works with %s, and keeps that key type', tryEveryUse);
+  it.concurrent.each(algorithms)(
+    'every use of a CA works with %s, and its successor is no weaker than Talos would make it',
+    tryEveryUse,
+  );
 }
 
 async function tryEveryUse(algorithm: KeyAlgorithm): Promise<void> {
   await using home = await folderOf({});
   const at = (name: string): string => join(home.path, name);
   const { ichor, exported, said } = userIn(home.path);
-  const made = await aBundleOf(algorithm, isMlDsa(algorithm) ? `${algorithm.toUpperCase()} PRIVATE KEY` : undefined);
-  const keys = keysOf(made.bundle);
+  const made = await aBundleOf(algorithm);
+  // The lab runs Talos 1.15, which has retired two types.
+  const nextOf = (old) => (old === 'ed25519' || old === 'ecdsa-p256' ? 'ecdsa-p384' : old);
+  const keys = keysOf(made.bundle).map(([old]) => [nextOf(old), KEY_TYPES[nextOf(old)].pem.label]);
   await using _lab = await aLabOn(made, at('lab'));
 
   // Import, status, plan, backup and the lane.
@@ -121,7 +126,7 @@ async function tryEveryUse(algorithm: KeyAlgorithm): Promise<void> {
   }
   await ichor(`etcd backup decrypt ${backup.name} --dir prod --to snapshot.db`);
   await ichor('cluster credentials --dir prod');
-  expect(await tryCredentials(at('prod'))).toBe(KEY_TYPES[algorithm].leaf);
+  expect(await tryCredentials(at('prod'))).toBe(KEY_TYPES[nextOf(algorithm)].leaf);
   for (const format of ['json', 'html']) {
     await writeFile(at('report'), await ichor(`operation report --dir prod --format ${format}`));
     await ichor('operation report --verify report --dir prod');
@@ -136,7 +141,7 @@ async function tryEveryUse(algorithm: KeyAlgorithm): Promise<void> {
   expect(differingTargets(last, rotated)).toEqual(['talos']);
   expect(keysOf(last)).toEqual(keys);
   await ichor(`cluster credentials ${managed} --credentials-dir issued`);
-  expect(await tryCredentials(at('issued'))).toBe(KEY_TYPES[algorithm].leaf);
+  expect(await tryCredentials(at('issued'))).toBe(KEY_TYPES[nextOf(algorithm)].leaf);
 
   const secrets = [made.bundle, rotated, last].flatMap((each) =>
     CA_TARGETS.map((target) => caOf(each, target).key.expose()),

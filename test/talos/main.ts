@@ -16,6 +16,7 @@ const USAGE = `usage: npm run talos -- COMMAND [--name NAME] [OPTIONS]
       --talos-1.13              run Talos 1.13 instead of 1.14; needs micromamba
       --vm                      run Talos in metal mode under QEMU; only with 1 0
       --contract vX.Y           shape of the machine configuration; up to v1.13 one document
+      --secrets FILE            start from this secrets.yaml instead of new secrets
       --endpoint IP:PORT        the Kubernetes endpoint, in the cluster's network
       --virtual-ip              make the endpoint a Talos virtual IP
       --hide-state              hide the config file on STATE, as an installed Talos does
@@ -46,6 +47,7 @@ const { values, positionals } = readOptions(USAGE, {
     'talos-1.13': { type: 'boolean', default: false },
     vm: { type: 'boolean', default: false },
     contract: { type: 'string' },
+    secrets: { type: 'string' },
     endpoint: { type: 'string' },
     'virtual-ip': { type: 'boolean', default: false },
     'hide-state': { type: 'boolean', default: false },
@@ -104,6 +106,7 @@ async function up(): Promise<void> {
       controlPlane: texts(values['patch-control-plane']),
       worker: texts(values['patch-worker']),
     },
+    ...(values.secrets !== undefined && { secrets: readFileSync(values.secrets, 'utf8') }),
     ...(contract !== undefined && { contract: readContract(contract) }),
     ...(endpoint !== undefined && { endpoint: () => endpoint }),
   });

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type Extracted, encryptionOf } from '../../../pkg/bundle/index.ts';
-import type { Certificate } from '../../../pkg/pki/index.ts';
+import { type Extracted, type ExtractOptions, encryptionOf } from '../../../pkg/bundle/index.ts';
+import { isWithheld } from '../../../pkg/pki/index.ts';
 import { readTalosconfigFile, selectContext, TalosconfigError, writeTalosconfig } from '../../../pkg/talos/index.ts';
 import { beyondBundle } from '../../operations/import/beyond-bundle.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
@@ -43,7 +43,10 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const context = selectContext(await readTalosconfigFile(talosconfigPath), talosconfigPath, text(options, 'context'));
   const textOf = (selected: typeof context): string =>
     writeTalosconfig({ context: selected.name, contexts: { [selected.name]: selected } });
-  const file = secrets === undefined ? undefined : await readSecrets(invocation, secrets, context.trust);
+  // Without a usable talosconfig, a control plane's config is the only way in, even in the middle of a rotation.
+  const needsConfig = isWithheld(context.credentials.certificate) && !flag(options, 'offline');
+  const reading = { trust: context.trust, midRotation: needsConfig };
+  const file = secrets === undefined ? undefined : await readSecrets(invocation, secrets, reading);
   const source = { talosconfig: textOf(context), talosconfigPath, context: context.name, origin: file?.origin };
   // An export of an unfinished rotation is not compared with the nodes, which match neither the old keys nor the new
   // ones. The resumed rotation checks every node.
@@ -72,7 +75,7 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const target = { connections, context, talosconfigPath, kubeconfigs, name: nameOf(invocation) };
   const { warnings, ...verified } = await (file === undefined
     ? bundleFromCluster(target, environment.clock)
-    : verifyBundle(file.document, target, environment.clock));
+    : verifyBundle(file.document, target, environment.clock, needsConfig && file.isPlainConfig));
   for (const warning of warnings) output.say(`note: ${warning}`);
   return { ...source, ...verified };
 }
@@ -93,12 +96,13 @@ function refuseUnusedOptions(options: Invocation['options']): void {
 async function readSecrets(
   invocation: Invocation,
   name: string,
-  trust: readonly Certificate[],
-): Promise<Extracted & { readonly origin: Origin; readonly path: string }> {
+  reading: Pick<ExtractOptions, 'trust' | 'midRotation'>,
+): Promise<Extracted & { readonly origin: Origin; readonly path: string; readonly isPlainConfig: boolean }> {
   const { options } = invocation;
   const input = await readBundleInput(invocation, '--secrets', name);
   const { bytes, path, file } = input;
-  const isEncryptedAgain = list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined;
+  const isEncrypted = encryptionOf(bytes, path) !== undefined;
+  const isEncryptedAgain = list(options, 'recipient') !== undefined && isEncrypted;
   // With `--recipient`, an encrypted input and the files embedded in it are re-encrypted, which requires `--identity`.
   if (isEncryptedAgain && text(options, 'identity') === undefined) {
     throw new CliError(
@@ -107,7 +111,8 @@ async function readSecrets(
       'Omit --recipient to keep its recipients, or add --identity to encrypt it again. Nothing was written.',
     );
   }
-  const extracted = await openBundleInput(invocation, input, { trust });
+  const extracted = await openBundleInput(invocation, input, reading);
   // Do not record a `/dev/fd/` path from process substitution as the origin: it is gone after this command.
-  return { ...extracted, path, origin: { ...extracted.source, path: file?.startsWith('/dev/fd/') ? undefined : file } };
+  const origin = { ...extracted.source, path: file?.startsWith('/dev/fd/') ? undefined : file };
+  return { ...extracted, path, origin, isPlainConfig: extracted.config !== undefined && !isEncrypted };
 }

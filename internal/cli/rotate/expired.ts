@@ -2,8 +2,12 @@ import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { isRepair, resumeArgs } from '../../../api/v1alpha1/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import type { ClusterView } from '../../operations/cluster-view.ts';
-import { planReplacement, replaceExpiredCas, replacementFor } from '../../operations/recovery/expired-cas.ts';
-import type { ApplyPlan } from '../../operations/recovery/plan-repair.ts';
+import {
+  planReplacement,
+  type ReplacementPlan,
+  replaceExpiredCas,
+  replacementFor,
+} from '../../operations/recovery/expired-cas.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import { trackedWarnings } from '../../store/directory/tracked-keys.ts';
 import { flag, type Invocation, text } from '../command.ts';
@@ -66,7 +70,7 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
   if (!(await confirm(invocation, heading, 'Replace the expired CA?'))) return 'declined';
 
   const run = await repairRun(invocation, cluster);
-  if (!(await replaceExpiredCas(ports, replacement, { ...run, say: (line) => output.say(line) }))) {
+  if (!(await replaceExpiredCas(ports, replacement, plan, { ...run, say: (line) => output.say(line) }))) {
     const resume = commandText(['config', 'apply']);
     await output.result({ end: 'gone', expired: targets }, `The repair was aborted. To finish, run: ${resume}`);
     return 'abandoned';
@@ -84,11 +88,12 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
   return 'ok';
 }
 
-function planLines({ observation }: ApplyPlan, targets: readonly CaTarget[], cause: string): string[] {
+function planLines({ observation, keyTypes }: ReplacementPlan, targets: readonly CaTarget[], cause: string): string[] {
   const planes = observation.machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name);
   return [
     `Plan: replace ${targets.join(', ')} at once, because ${cause}`,
     `A new self-signed CA goes into the bundle, and then to every node that has the expired one, starting with ${planes.join(', ')}.`,
+    ...(keyTypes === undefined ? [] : [keyTypes]),
     ...section(
       'This is an outage:',
       targets.flatMap((target) => OUTAGE[target] ?? []),

@@ -1,7 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import { proxyFromEnvironment } from '../../../pkg/net/index.ts';
+import { isWithheld, presentable } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
+import { talosAuthorities } from '../../engine/identities.ts';
 import { readAudit } from '../../lane/audit.ts';
 import { endpointsInTalosconfig } from '../../lane/endpoints.ts';
 import type { LaneTarget } from '../../lane/lane.ts';
@@ -39,7 +41,15 @@ export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTa
       const draft = draftOperation(reboots === 'always' ? { ...spec, reboots: 'Always' } : spec, clock.now());
       return await acceptLosses(view, await view.observe(draft));
     },
-    readContext,
+    async readContext() {
+      const context = await readContext();
+      if (!isWithheld(context.credentials.certificate)) return context;
+      const cas = talosAuthorities(await store.readState());
+      return {
+        ...context,
+        credentials: await presentable(context.credentials, cas, invocation.environment.clock.now()),
+      };
+    },
     async readProxies() {
       const access = await store.access();
       return (api, address) => access[`${api}Proxy`] ?? proxyFromEnvironment(address, invocation.environment.env);

@@ -26,7 +26,12 @@ export interface Actor {
   readonly deadline: number;
   /** The clock that this deadline is measured with. */
   readonly time: OperationTime;
-  readonly newCa: (target: CaTarget, now: number, old: CertificateAndKey) => Promise<CertificateAndKey>;
+  readonly newCa: (
+    target: CaTarget,
+    now: number,
+    old: CertificateAndKey,
+    isStronger: boolean,
+  ) => Promise<CertificateAndKey>;
   readonly render: Render;
 }
 

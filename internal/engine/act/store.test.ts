@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keyLabel, lintRotation } from '../../../pkg/pki/index.ts';
+import { KEY_TYPES, keyLabel, lintRotation } from '../../../pkg/pki/index.ts';
 import { aCa, anOddCertificate, MADE_AT } from '../../../test/builders/certificates.ts';
 import { newCa } from './store.ts';
 
@@ -13,11 +13,15 @@ it('a new CA reuses the subject of the old CA, unless the old CA has no subject 
 });
 
 it.each([
-  ['ml-dsa-44', 'ML-DSA-44 PRIVATE KEY', 'ML-DSA-44 PRIVATE KEY'],
-  ['ml-dsa-87', 'PRIVATE KEY', 'PRIVATE KEY'],
-  ['ecdsa-p384', 'PRIVATE KEY', 'EC PRIVATE KEY'],
-])('the successor of an %s key under %s has that type and the label %s', async (algorithm, label, expected) => {
-  const next = await newCa('talos', MADE_AT, await aCa('talos', { algorithm, keyLabel: label }));
+  ['ed25519', false, 'ed25519'],
+  ['ecdsa-p256', false, 'ecdsa-p256'],
+  ['ed25519', true, 'ecdsa-p384'],
+  ['ecdsa-p256', true, 'ecdsa-p384'],
+  ['ecdsa-p521', true, 'ecdsa-p521'],
+  ['rsa-2048', true, 'rsa-2048'],
+  ['ml-dsa-44', true, 'ml-dsa-44'],
+])('an %s CA, where stronger keys are %s, is followed by an %s CA', async (algorithm, isStronger, expected) => {
+  const next = await newCa('talos', MADE_AT, await aCa('talos', { algorithm }), isStronger);
 
-  expect([next.certificate.algorithm, keyLabel(next.key)]).toEqual([algorithm, expected]);
+  expect([next.certificate.algorithm, keyLabel(next.key)]).toEqual([expected, KEY_TYPES[expected].pem.label]);
 });

@@ -3,12 +3,12 @@ import { caOf, createRotationRecord } from '../../../pkg/bundle/index.ts';
 import {
   type CertificateAndKey,
   createCa,
-  isMlDsa,
-  keyLabel,
   lintRotation,
+  strongerAlgorithm,
   successorAlgorithm,
   successorName,
 } from '../../../pkg/pki/index.ts';
+import { makesStrongerCas } from '../../rotation/ca/key-types.ts';
 import { changesOf } from '../material.ts';
 import { givenBundle } from '../source/bundle.ts';
 import type { Actor } from './actor.ts';
@@ -22,9 +22,10 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
   if (state.record !== undefined) return;
   const now = actor.ports.clock.now();
   const given = await givenBundle(actor);
+  const isStronger = makesStrongerCas(actor.observed.observation);
   const made: Partial<Record<CaTarget, CertificateAndKey>> = {};
   for (const target of CA_TARGETS.filter((each) => targets.includes(each)))
-    made[target] = given ? caOf(given, target) : await actor.newCa(target, now, caOf(state.bundle, target));
+    made[target] = given ? caOf(given, target) : await actor.newCa(target, now, caOf(state.bundle, target), isStronger);
   const record = createRotationRecord(state.bundle, made, { operation: actor.owner });
   const changes = changesOf({ ...state, record });
   const problems = lintRotation(changes, { now });
@@ -37,16 +38,20 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
 const BACKDATE_MS = 300_000;
 
 /**
- * Generates a root CA as Talos would. It keeps the algorithm of `old`, because a client may support no other. An ML-DSA
- * key keeps the PEM label too, because the old key is the only proof of which label this Talos reads.
+ * Generates a root CA as Talos would. It keeps the algorithm of `old`, because a client may support no other, unless
+ * `isStronger` says that the cluster's Talos has retired that algorithm.
  */
-export function newCa(target: CaTarget, now: number, old: CertificateAndKey): Promise<CertificateAndKey> {
-  const algorithm = successorAlgorithm(old.certificate);
+export function newCa(
+  target: CaTarget,
+  now: number,
+  old: CertificateAndKey,
+  isStronger: boolean,
+): Promise<CertificateAndKey> {
+  const stronger = isStronger ? strongerAlgorithm(old.certificate) : undefined;
   return createCa(target, {
     now,
     backdateMs: BACKDATE_MS,
-    algorithm,
-    keyLabel: isMlDsa(algorithm) ? keyLabel(old.key) : undefined,
+    algorithm: stronger ?? successorAlgorithm(old.certificate),
     commonName: successorName(old.certificate),
   });
 }

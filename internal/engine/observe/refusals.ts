@@ -7,7 +7,7 @@ import {
   frontProxyClientProfile,
   kubernetesAdminProfile,
   type LeafProfile,
-  talosAdminProfile,
+  ownTalosProfile,
 } from '../../../pkg/pki/index.ts';
 import type { TlsProbe } from '../../../pkg/talos/index.ts';
 import type { MachineObservation, RefusalProof } from '../../rotation/observation.ts';
@@ -199,7 +199,7 @@ function textOf({ what, port, machine: { name, address } }: Place): string {
 
 const TRIALS: Readonly<Record<CaTarget, Trials>> = {
   talos: {
-    profile: talosAdminProfile,
+    profile: ownTalosProfile,
     where: [
       { what: 'apid', report: REPORTS.apid, on: 'all', port: 50_000, alpn: ['h2'], trial: clientRefused },
       { what: 'trustd', report: REPORTS.trustd, on: 'controlplane', port: 50_001, alpn: ['h2'], trial: serverRefused },

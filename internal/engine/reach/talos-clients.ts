@@ -1,3 +1,4 @@
+import { isWithheldError } from '../../../pkg/talos/errors.ts';
 import { type Identity, isTalosError, TalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
 import type { Ports } from '../ports.ts';
 import { firstToAnswer } from './first-to-answer.ts';
@@ -172,7 +173,7 @@ export class TalosClients {
       try {
         return await work(link.client);
       } catch (error) {
-        const next = isTalosError(error, 'untrusted-client') ? others.shift() : undefined;
+        const next = isTalosError(error, 'untrusted-client') || isWithheldError(error) ? others.shift() : undefined;
         if (isTalosError(error, 'unreachable', 'timeout', 'interrupted')) link.client.reconnect();
         if (next === undefined) throw error;
         swap(link, next);

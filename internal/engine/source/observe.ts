@@ -14,7 +14,6 @@ import {
   type SecretsBundle,
   successorProblems,
 } from '../../../pkg/bundle/index.ts';
-import { keyLabel } from '../../../pkg/pki/index.ts';
 import { usedValues } from '../../rotation/history/order.ts';
 import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
 import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
@@ -118,7 +117,6 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
       field: fieldOf(target),
       old: caOf(current, target).certificate,
       new: caOf(next, target).certificate,
-      keepsLabel: keyLabel(caOf(current, target).key) === keyLabel(caOf(next, target).key),
     })),
     pkcs8: differing
       .filter((target) => isCaTarget(target) || target === 'service-account')

@@ -7,6 +7,8 @@ import {
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import { withoutLogin } from '../../../pkg/net/index.ts';
+import { presentable } from '../../../pkg/pki/index.ts';
+import { talosAuthorities } from '../../engine/identities.ts';
 import type { EngineStore } from '../../engine/index.ts';
 import { type ClusterAccess, type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
@@ -85,17 +87,17 @@ export async function issueCredentials(
   const access = (await store.access?.()) ?? {};
   const route = files === NO_FILES ? forDownload(access) : access;
   const context = adminContextOf(talosconfig) ?? (await newContext(options, planes, route));
-  const credentials = await makeCredentials({
-    state: await store.readState(),
-    now: clock.now(),
-    context,
-    issuedKubeconfig,
-  });
-  const tried = await verifyCredentials(credentials, {
-    ...retry,
-    ...routesOf(view.session),
-    controlPlanes: planes,
-  });
+  const state = await store.readState();
+  const credentials = await makeCredentials({ state, now: clock.now(), context, issuedKubeconfig });
+  const presented = await presentable(credentials.talos.credentials, talosAuthorities(state), clock.now());
+  const tried = await verifyCredentials(
+    { ...credentials, talos: { ...credentials.talos, credentials: presented } },
+    {
+      ...retry,
+      ...routesOf(view.session),
+      controlPlanes: planes,
+    },
+  );
   // Ichor does not shorten the certificate, because it must last until the end of the rotation, however late that is.
   if (credentials.outlivesSetting) {
     options.say(

@@ -9,7 +9,7 @@ import {
 } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { cipherFingerprint, isOmniEndpoint, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
-import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
+import { issueLeaf, isWithheld, ownTalosProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import type { LoggingPlane } from '../../engine/clients/audit-policy.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
@@ -24,7 +24,7 @@ import { OperationError } from '../error.ts';
 import { type BeyondBundle, beyondBundle, encryptionBeyond } from './beyond-bundle.ts';
 import { closestPlane, currentPlane, foreignTargets, surveyWarnings } from './compare-planes.ts';
 import { type FirstPlane, surveyCluster } from './read-lost.ts';
-import { explainRefusal } from './refusal.ts';
+import { explainRefusal, importFromConfig } from './refusal.ts';
 import type { ImportTarget } from './target.ts';
 
 /** A bundle that matches a running cluster. */
@@ -66,11 +66,16 @@ export async function bundleFromCluster(target: ImportTarget, clock: Clock): Pro
   };
 }
 
-/** Compares a bundle with every control plane, so that a wrong file is found early. Errors: `refused`. */
+/**
+ * Compares a bundle with every control plane, so that a wrong file is found early. Errors: `refused`.
+ *
+ * @param replacesTalosconfig set if the file is only there to connect with. A lost rotation is then read from the nodes.
+ */
 export async function verifyBundle(
   document: BundleDocument,
   target: ImportTarget,
   clock: Clock,
+  replacesTalosconfig = false,
 ): Promise<VerifiedBundle> {
   const { bundle, path } = document;
   const mismatch = (detail: string): OperationError =>
@@ -80,17 +85,22 @@ export async function verifyBundle(
       'Check the talosconfig context and the file, or omit --secrets to read the bundle from a control plane. If the file is right and the control planes got an old config, add --offline. Nothing was written.',
     );
   // Connect with a new admin certificate from the bundle's CA, which works even if the talosconfig has expired.
-  const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now: clock.now() }));
-  const context = { ...target.context, trust: [bundle.talos.certificate], credentials };
-  const first = await readControlPlane({ ...target, context }).catch((error: unknown) => {
+  const credentials = await issueLeaf(bundle.talos, ownTalosProfile({ now: clock.now() }));
+  const trust = [bundle.talos.certificate, ...(replacesTalosconfig ? target.context.trust : [])];
+  const context = { ...target.context, trust, credentials };
+  const first = await readControlPlane({ ...target, context }, replacesTalosconfig).catch((error: unknown) => {
     throw explainRefusal(error, target.context, { bundle, path, mismatch });
   });
   const survey = await surveyCluster({ ...target, context }, first, clock);
   if (survey.unfinished !== undefined) {
+    if (replacesTalosconfig) return bundleFromCluster({ ...target, context }, clock);
+    const ifLost = isWithheld(target.context.credentials.certificate)
+      ? importFromConfig(context.endpoints)
+      : 'import without --secrets.';
     throw new OperationError(
       'refused',
       `the cluster is in the middle of a rotation, and ${path} does not hold its new secrets`,
-      'Finish it where it was started. If its keys are lost, import without --secrets. Nothing was written.',
+      `Nothing was written. Finish it where it was started. If its keys are lost, ${ifLost}`,
     );
   }
   const plane = closestPlane(survey, bundle);

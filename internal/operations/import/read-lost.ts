@@ -1,7 +1,7 @@
 import { type BundleDocument, bundleFromParts, openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { layoutPatch, type MachineConfigView, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
-import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
+import { issueLeaf, ownTalosProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { type LoggingPlane, planesLoggingSecrets } from '../../engine/clients/audit-policy.ts';
@@ -128,7 +128,7 @@ async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, c
   const endpoints = async (): Promise<string[]> => context.endpoints.map(addressOfEndpoint);
   const session = createSession({ connections, clock, store: { access, endpoints } });
   const trust = [secrets.talos.certificate, ...view.talos.accepted, ...context.trust];
-  const issued = await issueLeaf(secrets.talos, talosAdminProfile({ now: clock.now() })).catch(() => undefined);
+  const issued = await issueLeaf(secrets.talos, ownTalosProfile({ now: clock.now() })).catch(() => undefined);
   session.use([context.credentials, ...(issued ? [issued] : [])].map((credentials) => ({ trust, credentials })));
   return session;
 }

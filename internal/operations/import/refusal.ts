@@ -1,5 +1,6 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { isClockError, isValidityError, isWrongNameError } from '../../../pkg/talos/errors.ts';
+import { splitAddress } from '../../../pkg/net/index.ts';
+import { isClockError, isValidityError, isWithheldError, isWrongNameError } from '../../../pkg/talos/errors.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
 import { PRINTED_TALOSCONFIG } from '../../rotation/remedies/remedy.ts';
 import { OperationError } from '../error.ts';
@@ -12,12 +13,21 @@ interface Given {
   readonly mismatch: (detail: string) => Error;
 }
 
+/** How to import a cluster whose talosconfig Node.js cannot present. talosctl can. */
+export function importFromConfig([endpoint = 'NODE']: readonly string[]): string {
+  return `import the config of a control plane: talosctl -n ${splitAddress(endpoint, 0).host} get machineconfig v1alpha1 -o yaml | ichor cluster import --secrets -`;
+}
+
 /** Rewrites a TLS trust error to say whether the talosconfig or the bundle is at fault. Other errors are unchanged. */
 export function explainRefusal(
   error: unknown,
-  { trust, credentials }: ImportTarget['context'],
+  { trust, credentials, endpoints }: ImportTarget['context'],
   given?: Given,
 ): unknown {
+  if (given === undefined && isTalosError(error) && isWithheldError(error)) {
+    const advice = `Nothing was written. Ichor needs the Talos CA's key to connect. Pass the bundle with --secrets, or ${importFromConfig(endpoints)}`;
+    return new OperationError('refused', error.message, advice, error);
+  }
   if (!isTalosError(error, 'untrusted-server', 'untrusted-client') || isWrongNameError(error)) return error;
   if (given === undefined) {
     if (error.kind === 'untrusted-server' && !isValidityError(error)) {

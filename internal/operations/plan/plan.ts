@@ -8,11 +8,12 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { sealingKey } from '../../../pkg/bundle/index.ts';
+import { caOf, sealingKey } from '../../../pkg/bundle/index.ts';
 import { withProxyAdvice } from '../../../pkg/net/index.ts';
 import type { StorageFindings } from '../../engine/keys/inspect.ts';
 import { sourceOf } from '../../engine/source/bundle.ts';
 import { withoutRecords } from '../../rotation/behind.ts';
+import { keyTypeNotes } from '../../rotation/ca/key-types.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { plannedReread } from '../../rotation/ca/plan-reread.ts';
 import type { Blocker } from '../../rotation/decision.ts';
@@ -274,6 +275,7 @@ async function findingsFor(
     ...backupNote(plan, lastBackupAt, clock.now()),
     ...notes('risk', ...expiryWarnings(bundle, clock.now())),
     ...replacedNotes(bundle, plan.targets, source),
+    ...keyTypeNotes(observation, (target) => caOf(bundle, target), plan.targets),
     ...sourceNotes(
       observation,
       (dependents.pods ?? []).map(({ owner }) => owner),

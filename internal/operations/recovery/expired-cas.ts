@@ -5,13 +5,18 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { bundleFingerprint, caOf } from '../../../pkg/bundle/index.ts';
+import { MEMBER } from '../../../pkg/talos/index.ts';
 import { newCa } from '../../engine/act/store.ts';
 import { EXPIRED_CA, expiredCas, expiryText } from '../../engine/expired-cas.ts';
+import { createIdentities } from '../../engine/identities.ts';
+import { makesStrongerCas, strongerCasLine } from '../../rotation/ca/key-types.ts';
 import type { SecretChange } from '../../rotation/history/changes.ts';
+import type { Observation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { keepChanges } from '../../store/changes.ts';
 import type { Asking } from '../admission/facts.ts';
 import { checkAdmitted } from '../admission/ways-out.ts';
+import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { type RotationRequest, specOf } from '../request.ts';
@@ -56,11 +61,34 @@ export async function replacementFor(
   return { targets, cause: expiryText(state, targets), repair, previousBundle, interrupts };
 }
 
+/** The repair that replaces expired CAs. */
+export interface ReplacementPlan extends ApplyPlan {
+  /** Says which of the new CAs get another type of key, if any does. */
+  readonly keyTypes: string | undefined;
+}
+
 /** Plans the repair that replaces expired CAs. Changes nothing. Errors: `refused` unless it passes admission. */
-export async function planReplacement(ports: RepairPorts, { repair }: Replacement): Promise<ApplyPlan> {
+export async function planReplacement(ports: RepairPorts, { repair, targets }: Replacement): Promise<ReplacementPlan> {
   const plan = await planConfigApply(ports, repair, 'replace-expired');
   if (plan.blocked !== undefined) throw plan.blocked;
-  return plan;
+  const isStronger = makesStrongerCas(plan.observation, await discoveredVersions(ports, plan.observation));
+  const { bundle } = await ports.store.readState();
+  return { ...plan, keyTypes: isStronger ? strongerCasLine((target) => caOf(bundle, target), targets) : undefined };
+}
+
+/**
+ * The Talos version of each member in discovery, because an expired CA keeps Kubernetes from listing the nodes. Empty
+ * if a control plane cannot say, or a member names no version.
+ */
+async function discoveredVersions(ports: RepairPorts, { machines }: Observation): Promise<string[]> {
+  using view = createClusterView(ports);
+  view.session.use(await createIdentities(ports.clock).talos(await ports.store.readState(), false));
+  const planes = machines.filter(({ role }) => role === 'controlplane');
+  const asked = planes.map((plane) => view.session.talos(plane, (client) => client.list(MEMBER)));
+  const members = (await Promise.all(asked).catch(() => [])).flat();
+  const systems = new Map(members.map(({ metadata, spec }) => [metadata.id, spec.operatingSystem]));
+  const versions = [...systems.values()].flatMap((system) => /\((v\d[^)]*)\)/.exec(system)?.[1] ?? []);
+  return versions.length === systems.size ? versions : [];
 }
 
 /**
@@ -71,9 +99,10 @@ export async function planReplacement(ports: RepairPorts, { repair }: Replacemen
 export async function replaceExpiredCas(
   ports: Required<Pick<RepairPorts, 'commandText'>> & RepairPorts,
   { targets, repair, previousBundle }: Replacement,
+  planned: ReplacementPlan,
   run: RepairRun & { readonly say: (line: string) => void },
 ): Promise<boolean> {
-  await replaceInBundle(ports, targets, previousBundle);
+  await replaceInBundle(ports, targets, previousBundle, planned.keyTypes !== undefined);
   const resume = ports.commandText(['config', 'apply']);
   run.say(`The bundle has the new CA. If this command is interrupted, finish with: ${resume}`);
   const plan = await planConfigApply(ports, repair);
@@ -92,12 +121,13 @@ async function replaceInBundle(
   { store, clock }: ConfigPorts,
   targets: readonly CaTarget[],
   previousBundle: OperationSpec['previousBundle'],
+  isStronger: boolean,
 ): Promise<void> {
   const state = await store.readState();
   const now = clock.now();
   const old = targets.map((target) => ({ target, certificate: caOf(state.bundle, target).certificate }));
   const fresh = await Promise.all(
-    old.map(async ({ target }) => [target, await newCa(target, now, caOf(state.bundle, target))] as const),
+    old.map(async ({ target }) => [target, await newCa(target, now, caOf(state.bundle, target), isStronger)] as const),
   );
   const at = new Date(now).toISOString();
   const changes = fresh.map(([target, { certificate }]): SecretChange => {

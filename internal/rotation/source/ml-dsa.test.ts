@@ -3,23 +3,15 @@ import { anObservation } from '../../../test/builders/rotation.ts';
 import { mlDsaProblems } from './ml-dsa.ts';
 import { changesTalosKeyType } from './targets.ts';
 
-const change = (old: string, fresh: string, keepsLabel = true) => ({
-  ...{ target: 'talos', field: 'certs.os.crt', keepsLabel },
+const change = (old: string, fresh: string) => ({
+  ...{ target: 'talos', field: 'certs.os.crt' },
   ...{ old: { algorithm: old }, new: { algorithm: fresh } },
 });
 
-it.each([
-  ['the same parameter set and label', change('ml-dsa-65', 'ml-dsa-65'), false],
-  ['another label', change('ml-dsa-65', 'ml-dsa-65', false), true],
-  ['another parameter set', change('ml-dsa-65', 'ml-dsa-87'), true],
-  ['ECDSA', change('ml-dsa-65', 'ecdsa-p384', false), false],
-])('an ML-DSA Talos CA that changes to %s must be rotated alone only if the new key is unproven', (_, ca, isAlone) => {
-  const problemsWith = (targets) => mlDsaProblems(anObservation({ targets }), { cas: [ca] });
+it('an ML-DSA Talos CA may change its parameter set together with other secrets', () => {
+  const observation = anObservation({ targets: ['talos', 'etcd'] });
 
-  expect(problemsWith(['talos'])).toEqual([]);
-  expect(problemsWith(['talos', 'etcd'])).toMatchObject(
-    isAlone ? [{ problem: expect.stringContaining('--only talos') }] : [],
-  );
+  expect(mlDsaProblems(observation, { cas: [change('ml-dsa-65', 'ml-dsa-87')] })).toEqual([]);
 });
 
 it.each([
@@ -33,7 +25,7 @@ it.each([
   ]);
 });
 
-it("another parameter set is another key type, because trustd cannot sign a worker's request with it", () => {
+it('another parameter set is another key type, unlike another curve', () => {
   expect(changesTalosKeyType(change('ml-dsa-44', 'ml-dsa-65'))).toBe(true);
   expect(changesTalosKeyType(change('ecdsa-p256', 'ecdsa-p384'))).toBe(false);
 });

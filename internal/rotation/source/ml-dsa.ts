@@ -1,4 +1,3 @@
-import { CLAUSES, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { TALOS_FEATURES, talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
 import { isMlDsa } from '../../../pkg/pki/index.ts';
 import { isKnown } from '../context.ts';
@@ -14,10 +13,9 @@ export function introducesMlDsa(ca: SourceCa): boolean {
 
 /** Why the Talos CA cannot take the source's ML-DSA key now. */
 export function mlDsaProblems(observation: Observation, { cas }: SourceReading): SourceProblem[] {
-  const ca = cas.find(isTalosCa);
-  if (ca === undefined || !isMlDsa(ca.new.algorithm)) return [];
-  const why = (introducesMlDsa(ca) ? versionProblem(observation) : undefined) ?? companyProblem(observation, ca);
-  if (why === undefined) return [];
+  const ca = cas.find(introducesMlDsa);
+  const why = ca && versionProblem(observation);
+  if (ca === undefined || why === undefined) return [];
   return [{ target: ca.target, field: ca.field, problem: `has an ${ca.new.algorithm} key, ${why}` }];
 }
 
@@ -29,11 +27,4 @@ function versionProblem({ machines, machinesIncomplete, unlisted }: Observation)
   const unread = [...machines.filter((machine) => !isKnown(machine)), ...withoutNode].map(({ name }) => name);
   if (unread.length > 0) return `${needs}, and ${someNames(unread)} could not be read`;
   return machinesIncomplete === undefined ? undefined : `${needs}, and some may be missing: ${machinesIncomplete}`;
-}
-
-/** Only the key that the cluster runs on proves what its Talos reads. Any other needs a way back from Issuing. */
-function companyProblem({ operation }: Observation, ca: SourceCa): string | undefined {
-  const isProven = ca.new.algorithm === ca.old.algorithm && ca.keepsLabel;
-  if (isProven || targetsOfOperation(operation).length === 1) return undefined;
-  return `and this cluster has not run with that parameter set and PEM label. ${CLAUSES.talosAlone.cli}, which can still be aborted if Talos cannot read the key`;
 }

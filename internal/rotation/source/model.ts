@@ -16,8 +16,6 @@ export interface SourceCa {
   readonly field: string;
   readonly old: Certificate;
   readonly new: Certificate;
-  /** Whether both keys have the same PEM label. */
-  readonly keepsLabel: boolean;
 }
 
 /** The bundle that `spec.rotation.to` names, compared with the cluster's. It holds no secrets. */

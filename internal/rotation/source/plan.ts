@@ -1,4 +1,5 @@
 import { type CaTarget, sourceName, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
 import { isIntermediate, keyTypeName } from '../../../pkg/pki/index.ts';
 import { printable } from '../clients/printable.ts';
 import { someNames } from '../names.ts';
@@ -80,11 +81,14 @@ export function sourceNotes(observation: Observation, workloads: readonly string
   const retyped = cas
     .filter((ca) => ca.old.algorithm !== ca.new.algorithm)
     .map((ca) => `the ${ca.target} CA from ${keyTypeName(ca.old)} to ${keyTypeName(ca.new)}`);
-  const changesKeyType = cas.some(changesTalosKeyType);
+  const signsAnyRequest = observation.machines.every(
+    ({ role, talos }) => role === 'worker' || (talos.known && talosHas(talos.value.version, 'signsAnyRequest')),
+  );
   return notes(
     'risk',
     facts.remaining.length > 0 && `After this run the cluster ${matchesNeither(facts.name, facts.remaining)}.`,
-    changesKeyType &&
+    cas.some(changesTalosKeyType) &&
+      !signsAnyRequest &&
       observation.machines.some(({ role }) => role === 'worker') &&
       'The Talos CA changes its key type. Do not reboot a worker during Issuing: until it has its new config it gets no certificate, and so has no Talos API.',
     cas.some(introducesMlDsa) &&

@@ -2,10 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type Client, connectivityState } from '@grpc/grpc-js';
-import { firstHop, tunnel } from '../../net/index.ts';
+import { firstHop, NO_CERTIFICATE_SENT, tunnel } from '../../net/index.ts';
 import { CLOCKS_DIFFER } from '../../pki/errors.ts';
-import type { Certificate } from '../../pki/index.ts';
-import { CLOCKS_DIFFER_CODE } from '../errors.ts';
+import { type Certificate, isWithheld } from '../../pki/index.ts';
+import { CLOCKS_DIFFER_CODE, WITHHELD_CODE } from '../errors.ts';
 import type { Identity } from '../machine.ts';
 import { TransportFailure } from './failure.ts';
 import { createGrpcClient } from './grpc-channel.ts';
@@ -42,8 +42,18 @@ export function openConnection(endpoint: Endpoint, identity: Identity, signal: A
       throw openToAnyone(served);
     throw untrustedServer(refusal, served, identity.trust, endpoint);
   }).catch((error: unknown) => {
-    throw clockFailure(error, identity, Date.now()) ?? error;
+    throw withheldFailure(error, identity) ?? clockFailure(error, identity, Date.now()) ?? error;
   });
+}
+
+/** A node that misses a certificate has not judged ours, so that is no refusal. */
+function withheldFailure(error: unknown, { credentials }: Identity): TransportFailure | undefined {
+  if (!(error instanceof TransportFailure) || clientRefusal(error.cause) !== 'no-certificate') return undefined;
+  const why =
+    credentials !== undefined && isWithheld(credentials.certificate)
+      ? 'Node.js cannot present one to Talos that an ML-DSA CA has signed'
+      : 'the server does not list its type of key or signature';
+  return new TransportFailure('unreachable', 'not-done', `${NO_CERTIFICATE_SENT}: ${why}`, coded(WITHHELD_CODE));
 }
 
 /**

@@ -3,6 +3,7 @@ import { runOperation } from '../../../internal/engine/index.ts';
 import { createMint, type Mint, WORLD_START } from '../../../internal/simulator/mint.ts';
 import { rootCaFile } from '../../../internal/simulator/root-ca.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
 import { acknowledge, createSimEngine } from '../ports/engine.ts';
 import { createFaultPlan, createProcess } from '../ports/faults.ts';
 import { plantRecord } from '../ports/foreign-records.ts';
@@ -41,12 +42,13 @@ const YEAR_MS = 365 * 86_400_000;
 /** How many sets of CAs to pre-generate: the old set, the new set, and two unrelated ones. */
 const GENERATIONS = 4;
 
-/** The mint (pre-generated secrets) for a scenario: the usual one, unless it needs other dates or more CAs. */
+/** The mint (pre-generated secrets) for a scenario: the usual one, unless it needs other dates, other keys or more CAs. */
 export async function mintFor(scenario: Scenario, usual: Mint): Promise<Mint> {
   const { date, expiry, earlier, targets, foreignRecordMs, happenings = [] } = scenario;
   const isSwapped = happenings.some(({ what }) => what === 'swap-record');
-  if ((date ?? expiry ?? earlier ?? foreignRecordMs) === undefined && !isSwapped) return usual;
-  const key = JSON.stringify([date, expiry, earlier && [earlier, targets]]);
+  const isStronger = hasStrongerCas(scenario);
+  if (!isStronger && (date ?? expiry ?? earlier ?? foreignRecordMs) === undefined && !isSwapped) return usual;
+  const key = JSON.stringify([isStronger, date, expiry, earlier && [earlier, targets]]);
   const known = mints.get(usual) ?? new Map<string, Mint>();
   const mint = known.get(key) ?? (await createUnusualMint(scenario));
   mints.set(usual, known.set(key, mint));
@@ -56,10 +58,16 @@ export async function mintFor(scenario: Scenario, usual: Mint): Promise<Mint> {
 /** Caches the variants of each `Mint` (pre-generated secrets) that have other dates or more CAs. */
 const mints = new WeakMap<Mint, Map<string, Mint>>();
 
-function createUnusualMint({ date, expiry, earlier = [], targets }: Scenario): Promise<Mint> {
+function hasStrongerCas({ talosVersion }: Scenario): boolean {
+  return talosVersion !== undefined && talosHas(talosVersion, 'strongerCas');
+}
+
+function createUnusualMint(scenario: Scenario): Promise<Mint> {
+  const { date, expiry, earlier = [], targets } = scenario;
   const startsAt = date === undefined ? WORLD_START : Date.parse(date);
   const leftMs = (target: CaTarget) => (target === expiry?.target ? expiry.inMs : YEAR_MS);
   return createMint(Math.max(GENERATIONS, ...earlier.map((generation) => generation + 1)), {
+    ...(hasStrongerCas(scenario) && { algorithm: 'ecdsa-p384' }),
     startsAt,
     madeAt: (target, generation) => (generation === 0 ? startsAt + leftMs(target) - 10 * YEAR_MS : undefined),
     bornWith: (target) => (targets.includes(target) ? (earlier[0] ?? 0) : 0),

@@ -7,8 +7,11 @@ import type { Mint } from '../../../internal/simulator/mint.ts';
 import { servingIssuer } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { type EtcdClient, EtcdError, type EtcdOptions } from '../../../pkg/etcd/index.ts';
+import { NO_CERTIFICATE_SENT } from '../../../pkg/net/index.ts';
 import type { Certificate, TokenProbe } from '../../../pkg/pki/index.ts';
+import { isWithheld } from '../../../pkg/pki/index.ts';
 import type { TlsProbe, TlsProbeOptions, TrustdProbeOptions } from '../../../pkg/talos/index.ts';
+import { anchorOf } from './client-chain.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { createSimKube } from './kube-client.ts';
 import { createSimTalos } from './talos-client.ts';
@@ -110,7 +113,9 @@ function probeTls(world: World<Mint>, options: TlsProbeOptions): TlsProbe {
   if (!trust.some((ca) => ca.fingerprint === endpoint.issuer)) {
     return { verdict: 'untrusted-server', detail: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE', chain, tookMs: 1 };
   }
-  const issuer = credentials === undefined ? undefined : world.mint.issuerOf(credentials.certificate);
+  if (endpoint.accepts !== undefined && credentials !== undefined && isWithheld(credentials.certificate))
+    return { verdict: 'withheld', detail: NO_CERTIFICATE_SENT, chain, tookMs: 1 };
+  const issuer = credentials && anchorOf(world.mint, credentials);
   if (endpoint.accepts !== undefined && !endpoint.accepts.includes(issuer ?? '')) {
     return { verdict: 'untrusted-client', detail: 'tlsv1 alert unknown ca', chain, tookMs: 1 };
   }

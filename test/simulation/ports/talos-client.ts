@@ -28,7 +28,7 @@ import { VIRTUAL_IP, virtualIpHolder } from '../../../internal/simulator/virtual
 import { withoutStack } from '../../../internal/simulator/without-stack.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { talosHas, talosLacks } from '../../../pkg/machineconfig/index.ts';
-import { type Certificate, type Fingerprint, writeCertificates } from '../../../pkg/pki/index.ts';
+import { type Certificate, type Fingerprint, isWithheld, writeCertificates } from '../../../pkg/pki/index.ts';
 import {
   ADDRESS_STATUS,
   type CallOptions,
@@ -45,6 +45,7 @@ import {
   type TalosMachine,
 } from '../../../pkg/talos/index.ts';
 import type { Read, Request } from './call-log.ts';
+import { anchorOf, withheld } from './client-chain.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { resourceOf } from './kept-resources.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
@@ -112,7 +113,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     if (!holds(identity.trust, machine.api.issuer)) {
       throw fail(call, 'untrusted-server', `its certificate is by ${machine.api.issuer.slice(0, 12)}`);
     }
-    const issuer = world.mint.issuerOf(identity.credentials.certificate);
+    if (isWithheld(identity.credentials.certificate)) throw withheld(call, name);
+    const issuer = anchorOf(world.mint, identity.credentials);
     if (issuer === undefined || !holds(machine.api.accepted, issuer)) {
       throw fail(call, 'untrusted-client', 'remote error: tls: unknown certificate authority');
     }

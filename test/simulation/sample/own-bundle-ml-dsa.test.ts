@@ -30,12 +30,20 @@ async function withSource(changed, world = NEXT) {
 }
 
 describe('a bundle that introduces ML-DSA', () => {
-  it('needs --only talos, and the plan warns of the consequences', async () => {
+  it('may replace other secrets too, and the plan warns of the consequences', async () => {
     const cluster = await withSource({ talos: await mlDsa(), aggregator });
 
-    expect(await cluster.refusal()).toMatch(/certs.os.crt: has an ml-dsa-65 key.*first with --only talos/);
-    expect(await cluster.plan('--only talos')).toMatch(/Older versions of talosctl.*go back to Talos 1.14/);
+    const plan = await cluster.plan();
+
+    expect(plan).toMatch(/Older versions of talosctl.*go back to Talos 1.14/);
+    expect(plan).not.toContain('Do not reboot a worker');
     expect(await cluster.plan('--only kubernetes-aggregator')).not.toContain('ML-DSA');
+  });
+
+  it('is refused with a PEM label that Talos cannot read', async () => {
+    const cluster = await withSource({ talos: await mlDsa('ml-dsa-65', 'ML-DSA PRIVATE KEY') });
+
+    expect(await cluster.refusal('--only talos')).toContain('Change the label to PRIVATE KEY');
   });
 
   it('needs Talos 1.15', async () => {

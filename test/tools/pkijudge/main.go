@@ -1,5 +1,6 @@
 // Command pkijudge says what Go makes of certificates and keys. It reads a JSON list of {crt, key} in PEM from standard
-// input, and writes one verdict for each. It uses only the standard library, and calls it as Talos does.
+// input, and writes one verdict for each. It uses only the standard library, and calls it as Talos does. With the
+// argument "listen", it is a TLS server instead.
 package main
 
 import (
@@ -38,6 +39,9 @@ type verdict struct {
 }
 
 func main() {
+	if len(os.Args) == 2 && os.Args[1] == "listen" {
+		log.Fatal(listen())
+	}
 	var pairs []pair
 	if err := json.NewDecoder(os.Stdin).Decode(&pairs); err != nil {
 		log.Fatal(err)
