@@ -55,7 +55,7 @@ describe('a rotation of the etcd CA on Talos 1.15', () => {
     const [node] = world.planes();
     const { bundle, accepted } = readMachineConfig(node.config).etcd;
     expect(accepted.map(({ fingerprint }) => fingerprint)).toEqual([extra.fingerprint]);
-    expect(bundle[0].fingerprint).not.toBe(mint.bundle().bundle.etcd.certificate.fingerprint);
+    expect(bundle[0].fingerprint).not.toBe(world.mint.bundle().bundle.etcd.certificate.fingerprint);
   });
 });
 
