@@ -7,8 +7,8 @@ import { swarm } from './scenarios.ts';
 export const NEXT_TALOS = { restarting: '1.15.0', quiet: '1.15.0-beta.1' } as const;
 
 /**
- * A random scenario on Talos 1.15 that rotates the etcd CA, possibly with other secrets. Some use an older config
- * format, as an upgraded cluster would.
+ * A random scenario on Talos 1.15 that rotates the etcd CA, possibly with other secrets, with `--reboots always`. Some use
+ * an older config format, as an upgraded cluster would.
  */
 export function nextTalosSwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/talos-1.15');
@@ -18,6 +18,7 @@ export function nextTalosSwarm(seed: number): Scenario {
   return {
     ...base,
     talosVersion,
+    spec: { ...base.spec, reboots: 'Always' },
     shape: base.shape ?? random.pick(['typed-etcd', 'typed-etcd', 'typed'] as const),
     targets: base.targets.includes('etcd') ? base.targets : ['etcd'],
     happenings: (base.happenings ?? []).map((each) =>
@@ -26,7 +27,7 @@ export function nextTalosSwarm(seed: number): Scenario {
   };
 }
 
-/** Like `nextTalosSwarm`, with `--reboots needed`. Some nodes start on Talos 1.14, and may be upgraded meanwhile. */
+/** Like `nextTalosSwarm`, with the default of `--reboots needed`. Some nodes start on Talos 1.14, and may be upgraded meanwhile. */
 export function neededRebootsSwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/reboots-needed');
   const base = nextTalosSwarm(seed);
