@@ -26,6 +26,7 @@ export const RELEASES = [
   '88ad189d',
   '5c4021a4',
   '01578646',
+  'c3189613',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

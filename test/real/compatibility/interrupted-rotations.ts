@@ -60,13 +60,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   '88ad189d': ['all'],
   '5c4021a4': ['all'],
   '01578646': ['all'],
+  c3189613: ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '01578646 all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', 'c3189613 all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

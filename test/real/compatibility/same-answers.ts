@@ -59,6 +59,7 @@ const COMMANDS_SINCE = {
   '88ad189d': [],
   '5c4021a4': [],
   '01578646': [],
+  c3189613: [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

@@ -25,6 +25,7 @@ const STALLING: Readonly<Record<string, { readonly edit?: SourceEdit; readonly o
   '88ad189d': { options: ['--drain-timeout', '5s'] },
   '5c4021a4': { options: ['--drain-timeout', '5s'] },
   '01578646': { options: ['--drain-timeout', '5s'] },
+  c3189613: { options: ['--drain-timeout', '5s'] },
 };
 
 /** Lets a PodDisruptionBudget stall a drain of the release, if it stores a stall. */
