@@ -49,7 +49,7 @@ export function createProcessEnvironment(): CliEnvironment {
       return listen().signal;
     },
     program: [process.execPath, ...process.execArgv, process.argv[1] ?? ''],
-    version: typeof ICHOR_VERSION === 'string' ? ICHOR_VERSION : '0.16.1',
+    version: typeof ICHOR_VERSION === 'string' ? ICHOR_VERSION : '0.17.0',
     openStore: async (options) => (await import('../store/index.ts')).openEmbeddedStore(options),
     connections: async () => (await import('../engine/index.ts')).createConnections(),
     openLog: async (file) => (await import('../telemetry/index.ts')).openPinoLogger(file),
