@@ -1,7 +1,13 @@
 import { resolve } from 'node:path';
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { gapsUnder, withoutSelectors } from '../../../pkg/bundle/sops/coverage.ts';
-import { configuredRule, groupsOfRule, nameForRules, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
+import {
+  configuredRule,
+  groupsOfRule,
+  nameForRules,
+  refusedPathRegex,
+  sopsConfigFor,
+} from '../../../pkg/bundle/sops/readers.ts';
 import { readLimited, readProblem } from '../../../pkg/files/index.ts';
 import { decodeLossy, type Mapping, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
@@ -15,6 +21,8 @@ export interface SopsRule extends CreationRule {
   readonly fields: Mapping;
   /** Why the config could not be read. The rule then has no keys. */
   readonly problem?: string;
+  /** A `path_regex` that Ichor can read, but at which sops fails. */
+  readonly refusedRegex?: string | undefined;
 }
 
 /**
@@ -32,10 +40,14 @@ export async function sopsRuleOf(
 }
 
 /**
- * Says which rule to add first, if this one would leave a key of the bundle unencrypted. sops then succeeds all the same,
- * so print no command that encrypts by that rule.
+ * Says how to change the config first, if it cannot be used or this rule would leave a key of the bundle unencrypted. sops
+ * may succeed all the same, so print no command that encrypts by that rule.
  */
-export function ruleToAdd({ config, matched, fields }: SopsRule, bundle: BundleDocument): string | undefined {
+export function ruleToAdd(found: SopsRule, bundle: BundleDocument): string | undefined {
+  const { config, matched, fields, problem, refusedRegex } = found;
+  if (problem !== undefined) return `${config} could not be read (${problem}). Correct it, and repeat this command.`;
+  if (refusedRegex !== undefined)
+    return `sops refuses the path_regex ${printable(refusedRegex)} in ${config}, because Go has no lookarounds or backreferences. Correct it, and repeat this command.`;
   const gaps = gapsUnder(fields, decodeLossy(bundle.expose()), keysIn(bundle.expose()));
   if (gaps === undefined) return undefined;
   const pattern = `^${nameForRules(config, matched).replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')}$`;
@@ -49,8 +61,11 @@ export function ruleToAdd({ config, matched, fields }: SopsRule, bundle: BundleD
 async function ruleFor(matched: string, config = sopsConfigFor(matched)): Promise<SopsRule | undefined> {
   if (config === undefined) return undefined;
   try {
-    const fields = configuredRule(await readLimited(config, YAML_LIMITS.bytes), nameForRules(config, matched));
-    return fields && { config, matched, fields, groups: groupsOfRule(fields) };
+    const [bytes, name] = [await readLimited(config, YAML_LIMITS.bytes), nameForRules(config, matched)];
+    const fields = configuredRule(bytes, name);
+    return (
+      fields && { config, matched, fields, groups: groupsOfRule(fields), refusedRegex: refusedPathRegex(bytes, name) }
+    );
   } catch (error) {
     return { config, matched, fields: {}, groups: [], problem: printable(readProblem(error)) };
   }

@@ -1,7 +1,7 @@
 // Which values the settings of a SOPS rule encrypt.
 import { type Mapping, parseDocuments, plainValue, stringAt } from '../../yaml/index.ts';
 import { readSopsFile, rulesOf } from './metadata.ts';
-import { goRegExp } from './readers.ts';
+import { goRegExp, isRefusedByGo } from './readers.ts';
 
 /** The secrets that a SOPS file or rule does not encrypt. */
 export interface SopsGaps {
@@ -15,15 +15,20 @@ type Path = readonly string[];
 
 /** For each setting of a rule that selects values: whether sops then encrypts the field at this path of the text. */
 const SELECTORS: Readonly<Record<string, (setting: string, path: Path, text: string) => boolean>> = {
-  encrypted_regex: (regex, path) => path.some((name) => goRegExp(regex).test(name)),
-  unencrypted_regex: (regex, path) => !path.some((name) => goRegExp(regex).test(name)),
+  encrypted_regex: (regex, path) => path.some((name) => matches(regex, name)),
+  unencrypted_regex: (regex, path) => !path.some((name) => matches(regex, name)),
   encrypted_suffix: (suffix, path) => path.some((name) => name.endsWith(suffix)),
   unencrypted_suffix: (suffix, path) => !path.some((name) => name.endsWith(suffix)),
   // Ichor does not follow how far a comment reaches, so it assumes the worse.
   encrypted_comment_regex: () => false,
   unencrypted_comment_regex: (regex, _, text) =>
-    ![...text.matchAll(/#(.*)/g)].some(([, comment = '']) => goRegExp(regex).test(comment)),
+    ![...text.matchAll(/#(.*)/g)].some(([, comment = '']) => matches(regex, comment)),
 };
+
+/** sops reports no error for a selector that Go refuses. It matches nothing. */
+function matches(regex: string, text: string): boolean {
+  return !isRefusedByGo(regex) && goRegExp(regex).test(text);
+}
 
 /** Finds the fields of a SOPS file that have one of these plain values; `undefined` for any other file. */
 export function sopsGaps(text: string, values: readonly string[], path: string): SopsGaps | undefined {

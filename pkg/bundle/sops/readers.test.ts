@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { configuredRule, groupsOfRule, namesIn } from './readers.ts';
+import { configuredRule, groupsOfRule, namesIn, refusedPathRegex } from './readers.ts';
 
 const keysIn = (text: string) => namesIn(groupsOfRule(configuredRule(Buffer.from(text), 'talos/secrets.sops.yaml')));
 
@@ -29,4 +29,11 @@ it.each([
   ['[{path_regex: "[[:alpha:]]"}]', /not supported/],
 ])('rejects the rules %s', (rules, message) => {
   expect(() => keysIn(`creation_rules: ${rules}`)).toThrow(message);
+});
+
+it.each([
+  ['[{path_regex: "^(?!talos)"}, {}]', '^(?!talos)'],
+  ['[{path_regex: "^talos"}, {path_regex: "(?=a)"}]', undefined],
+])('finds the expression at which sops fails in the rules %s', (rules, regex) => {
+  expect(refusedPathRegex(Buffer.from(`creation_rules: ${rules}`), 'talos/secrets.sops.yaml')).toBe(regex);
 });

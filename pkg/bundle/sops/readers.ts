@@ -89,14 +89,50 @@ export function nameForRules(config: string, path: string): string {
 
 /** The first rule in a `.sops.yaml` that matches a name, if one does. Throws if the file is invalid. */
 export function configuredRule(config: Uint8Array, name: string): Mapping | undefined {
-  const rules = listAt(plainValue(parseDocuments(decodeText(config))[0]), 'creation_rules');
-  const rule = rules.find((each) => goRegExp(stringAt(each, 'path_regex') ?? '').test(name));
+  const rule = rulesIn(config).find((each) => goRegExp(pathRegexOf(each)).test(name));
   return rule === undefined || isMapping(rule) ? rule : {};
+}
+
+/** The `path_regex` at which sops fails before it finds the rule for a name, if there is one. */
+export function refusedPathRegex(config: Uint8Array, name: string): string | undefined {
+  const decisive = rulesIn(config)
+    .map(pathRegexOf)
+    .find((regex) => isRefusedByGo(regex) || goRegExp(regex).test(name));
+  return decisive !== undefined && isRefusedByGo(decisive) ? decisive : undefined;
+}
+
+function rulesIn(config: Uint8Array): readonly unknown[] {
+  return listAt(plainValue(parseDocuments(decodeText(config))[0]), 'creation_rules');
+}
+
+function pathRegexOf(rule: unknown): string {
+  return stringAt(rule, 'path_regex') ?? '';
+}
+
+/** An escape, a character class, a group's flags or the start of a lookaround, or else one character. */
+const TOKEN = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\(\?-?i\)|\(\?P<|\(\?<?[=!]|./gs;
+const TRANSLATIONS: Readonly<Record<string, string>> = { '(?P<': '(?<', '\\A': '^', '\\z': '$' };
+
+/** Whether an expression has a lookaround or a backreference. JavaScript accepts those, and Go does not. */
+export function isRefusedByGo(pattern: string): boolean {
+  return pattern.match(TOKEN)?.some((token) => /^(\(\?<?[=!]|\\[1-9k])$/.test(token)) ?? false;
 }
 
 /** Translates the parts of Go's syntax that paths use, and refuses those that JavaScript would misread. */
 export function goRegExp(pattern: string): RegExp {
   if (/\[:\^?\w+:\]|\\[pPQ]/.test(pattern)) throw new Error(`the expression ${pattern} is not supported`);
-  const source = pattern.replace('(?i)', '').replaceAll('(?P<', '(?<').replaceAll('\\A', '^').replaceAll('\\z', '$');
-  return new RegExp(source, pattern.includes('(?i)') ? 'i' : '');
+  // In Go, a flag lasts to the end of its group. For each open group, this has the group that imitates its flag.
+  const flags = [''];
+  const close = (): string => (flags.at(-1) ? ')' : '');
+  let source = '';
+  for (const token of pattern.match(TOKEN) ?? []) {
+    if (/^\(\?-?i\)$/.test(token)) {
+      source += close() + token.replace(')', ':');
+      flags.splice(-1, 1, token.replace(')', ':'));
+    } else if (token === '|') source += `${close()}|${flags.at(-1) ?? ''}`;
+    else source += (token === ')' ? close() : '') + (TRANSLATIONS[token] ?? token);
+    if (token === ')') flags.pop();
+    else if (token.startsWith('(') && !token.endsWith(')')) flags.push('');
+  }
+  return new RegExp(source + close());
 }
