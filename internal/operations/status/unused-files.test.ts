@@ -111,6 +111,20 @@ it('puts the earlier entries first, and brings back nothing that a later operati
   });
 });
 
+it.each([0, 1])('takes the later of two copies back, if its name has the number %i', async (later) => {
+  const names = [0, 1].map((id) => aside('access-baseline.yaml', id));
+  const disk = await aDisk(Object.fromEntries(names.map((name) => [name, { operation: name, items: [], unread: [] }])));
+  const files = createMemoryFiles(disk);
+  const facts = async (path: string) => {
+    const found = await files.facts(path);
+    return found && { ...found, writtenAt: path.endsWith(names[later]) ? 2 : 1 };
+  };
+
+  await lock(disk, undefined, { ...files, facts });
+
+  expect(await (await open(disk, [fresh])).readDocument('access-baseline.yaml')).toContain(names[later]);
+});
+
 it('leaves a damaged list and the record of a rotation, and advises keeping them', async () => {
   const names = [aside('retired-keys.yaml'), aside('keyrotation.yaml', 1)];
   const disk = await aDisk({ [names[0]]: { keys: 'cut' }, [names[1]]: retired(2024) });

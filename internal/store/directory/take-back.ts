@@ -4,10 +4,11 @@ import { type DocumentStore, documentsIn } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import { removeFile } from '../files/atomic-file.ts';
 import { type BundleFiles, readBundleFile } from '../files/bundle-files.ts';
+import { documentPath } from '../files/document-files.ts';
 import { EXPORT_MARKER } from '../files/layout.ts';
 import { isKeyDocument } from '../key-files.ts';
 import { EXPORTED_DOCUMENTS, mergeDocuments } from '../merge-documents.ts';
-import { readSetAsideFiles } from '../set-aside.ts';
+import { readSetAsideFiles, type SetAsideFile } from '../set-aside.ts';
 import { isOvertakenPartial } from '../source-bundle.ts';
 
 /**
@@ -22,7 +23,7 @@ export async function takeBack(
 ): Promise<string[]> {
   const { bundle } = await readBundleFile(at);
   const warnings: string[] = [];
-  for (const file of await readSetAsideFiles(documents, bundle)) {
+  for (const file of await newestFirst(at, await readSetAsideFiles(documents, bundle))) {
     if (file.state !== 'intact') continue;
     const { name, original, text } = file;
     try {
@@ -41,6 +42,14 @@ export async function takeBack(
     }
   }
   return warnings;
+}
+
+/** Each file counts as earlier than what is stored, which includes any that came back before it. Its name is random. */
+async function newestFirst({ files, directory }: BundleFiles, aside: readonly SetAsideFile[]): Promise<SetAsideFile[]> {
+  const dated: { readonly file: SetAsideFile; readonly at: number }[] = [];
+  for (const file of aside)
+    dated.push({ file, at: (await files.facts(documentPath(directory, file.name)))?.writtenAt ?? 0 });
+  return dated.sort((a, b) => b.at - a.at).map(({ file }) => file);
 }
 
 /** The later entries of a list follow the earlier ones. Of any other document, the later version replaces the earlier. */

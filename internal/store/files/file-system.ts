@@ -11,6 +11,8 @@ export interface FileFacts {
   readonly mode: number;
   readonly uid: number;
   readonly size: number;
+  /** When it was last written, in milliseconds since the epoch, if the file system records that. */
+  readonly writtenAt?: number;
 }
 
 /**
@@ -76,7 +78,7 @@ async function readStoreFile(path: string): Promise<Uint8Array | undefined> {
 async function factsOf(path: string): Promise<FileFacts> {
   const stats = await lstat(path);
   const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : 'other';
-  return { kind, mode: stats.mode & 0o777, uid: stats.uid, size: stats.size };
+  return { kind, mode: stats.mode & 0o777, uid: stats.uid, size: stats.size, writtenAt: stats.mtimeMs };
 }
 
 async function writeThrough(path: string, bytes: Uint8Array, flags: number): Promise<void> {
