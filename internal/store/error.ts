@@ -88,6 +88,9 @@ const ADVICE: Readonly<Partial<Record<StoreErrorKind, string>>> = {
   denied: 'permission denied. Run Ichor as the owner of the directory',
 };
 
+const MOUNTED =
+  'the file is a mount point (EBUSY), and Ichor writes a file only by replacing it. Mount its folder instead of the file, or run the command outside the container';
+
 /** Converts a file system error to a StoreError. `doing` completes the sentence "could not …". */
 export function fromFileSystem(
   cause: unknown,
@@ -99,7 +102,8 @@ export function fromFileSystem(
   const kind = KINDS[code] ?? 'io';
   const state =
     options.outcome === 'not-done' ? 'Nothing was changed' : 'It is not known whether the change is durable';
-  const reason = ADVICE[kind] ?? `the file system returned ${code}`;
+  const isMounted = code === 'EBUSY' && (cause as NodeJS.ErrnoException).syscall === 'rename';
+  const reason = isMounted ? MOUNTED : (ADVICE[kind] ?? `the file system returned ${code}`);
   return new StoreError(kind, path, `could not ${options.doing}: ${reason}. ${state}`, {
     outcome: options.outcome,
     cause,
