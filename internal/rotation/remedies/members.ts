@@ -162,7 +162,7 @@ export function forReturned(context: Context): Remedy[] {
     .map(({ name: node, address }) => ({
       action: 'replace',
       node,
-      description: `${node} was retired and is not an etcd member. If it still has its old disk, wipe it with talosctl -n ${address} reset --graceful=false, and apply a config for the current stage.`,
+      description: `${node} was retired and is not an etcd member. If it still has its old disk, wipe its data and config with talosctl -n ${address} reset --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL, and apply a config for the current stage.`,
       args: joinConfigArgs('controlplane'),
     }));
 }
