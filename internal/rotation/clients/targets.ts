@@ -37,6 +37,9 @@ export function apisOf(targets: readonly string[]): ClientApi[] {
 }
 
 /** The target, among these, whose rotation invalidates a caller's credential. */
-export function targetOf({ api, credential }: Caller, targets: readonly string[]): ClientTarget | undefined {
+export function targetOf(
+  { api, credential }: Pick<Caller, 'api' | 'credential'>,
+  targets: readonly string[],
+): ClientTarget | undefined {
   return clientTargets(targets).find((target) => target.api === api && target.credentials.includes(credential));
 }

@@ -53,7 +53,7 @@ const EXPORT_KEYS: OwnerStep = {
 };
 
 const HAND_OUT: OwnerStep = {
-  text: 'Give the new credentials to every client outside the cluster, such as CI jobs and colleagues (Ichor cannot see this step)',
+  text: "Give the new credentials only to those outside the cluster who should have full access, such as CI jobs and colleagues. They are an administrator's, so issue limited ones after the rotation (Ichor cannot see this step)",
   command: 'cluster credentials',
   topic: 'credentials',
 };
