@@ -87,7 +87,7 @@ export {
   TARGETS,
   type Target,
 } from './rotation.ts';
-export { RotationSource, sourceName } from './source.ts';
+export { PIPED_SOURCE, RotationSource, sourceName } from './source.ts';
 export {
   CA_STAGES,
   type CaStage,

@@ -34,6 +34,9 @@ export const RotationSource = z.strictObject({
 /** See the schema of the same name. */
 export type RotationSource = z.infer<typeof RotationSource>;
 
+/** The name of a source bundle that came through a pipe. Its owner may not have kept it. */
+export const PIPED_SOURCE = 'the piped bundle';
+
 /** The name of a source bundle, for use in messages. */
 export function sourceName({ secretRef, name }: RotationSource = {}): string {
   return secretRef ? `Secret ${secretRef.name}` : (name ?? 'the source bundle');

@@ -4,7 +4,7 @@ export { StaleOperationError } from '../store/index.ts';
 export { createConnections } from './connections.ts';
 // Internal API for tests, and for code that observes a cluster without an operation.
 export { createIdentities } from './identities.ts';
-export { type ListedMachine, listMachines } from './machines.ts';
+export { type ListedMachine, listMachines, NO_ENDPOINTS } from './machines.ts';
 export { kubeletsSignedBy } from './observe/kubelet-serving.ts';
 export { createMemory, observe } from './observe/observe.ts';
 export { type Located, locate, type UnreachableEndpoint, unreachableEndpoints } from './observe/refusals.ts';

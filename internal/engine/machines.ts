@@ -7,6 +7,8 @@ import { explicitAddress, type NetworkNode } from './reach/network.ts';
 import type { MachineRef, Session } from './session.ts';
 import { readingOf } from './unknown.ts';
 
+export const NO_ENDPOINTS = 'the talosconfig has no endpoints';
+
 /** A node in the current node list. */
 export interface ListedMachine extends NetworkNode {
   readonly node: NodeView | undefined;
@@ -37,6 +39,7 @@ export async function listMachines(
   const { network } = session;
   network.givenEndpoints = endpoints;
   const asked = candidates(known, endpoints);
+  if (asked.length === 0) return { machines: known, strays: [], incomplete: NO_ENDPOINTS };
   const reading = await readingOf(() => session.anyKube(asked, (client) => listNodes(client)));
   if (!reading.known) {
     const incomplete = `no API server listed the Nodes: ${reading.message}`;

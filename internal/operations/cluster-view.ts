@@ -18,6 +18,7 @@ import {
   type Located,
   listMachines,
   type MachineRef,
+  NO_ENDPOINTS,
   type Session,
   type UnreachableEndpoint,
   unreachableEndpoints,
@@ -28,7 +29,7 @@ import { ROLE_LABEL } from '../rotation/membership/role-labels.ts';
 import { describeStrays } from '../rotation/membership/strays.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { ClusterStore } from '../store/index.ts';
-import { movedEndpointsAdvice } from './endpoint-advice.ts';
+import { missingEndpointsAdvice, movedEndpointsAdvice } from './endpoint-advice.ts';
 import { OperationError } from './error.ts';
 import type { KubeconfigText } from './handoff/kubeconfig-text.ts';
 
@@ -100,13 +101,7 @@ export function createClusterView({ store, connections, clock, endpoints: given,
     session.use(await identities.talos(await store.readState(), false));
     const endpoints = given?.map(addressOfEndpoint) ?? (await store.endpoints());
     const [address] = endpoints;
-    if (address === undefined) {
-      throw new OperationError(
-        'directory',
-        'the talosconfig has no endpoints',
-        'Add the control plane addresses with talosctl config endpoint.',
-      );
-    }
+    if (address === undefined) throw new OperationError('directory', NO_ENDPOINTS, missingEndpointsAdvice(store));
     for (let attempt = 1; ; attempt += 1) {
       const list = await listMachines(session, memory.machines, endpoints);
       memory.machines = list.machines;

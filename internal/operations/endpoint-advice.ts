@@ -24,6 +24,11 @@ export function endpointsEdit(store: Place, addresses: readonly string[]): strin
   return `the endpoints in ${path}: ${command}`;
 }
 
+/** The advice for a talosconfig without endpoints, as `talosctl gen config` writes it. It ends in a command. */
+export function missingEndpointsAdvice(store: Place): string {
+  return `With the control planes' addresses, set ${endpointsEdit(store, ['ADDRESS'])}`;
+}
+
 /** The advice for a cluster of which no endpoint answers. It ends in a command. */
 export function movedEndpointsAdvice(store: Place): string {
   return `If the control planes have new addresses, update ${endpointsEdit(store, ['ADDRESS'])}`;

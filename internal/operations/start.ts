@@ -9,6 +9,7 @@ import { changeSpec, draftOperation, operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
 import { earlierResponseAnnotation, leakAnnotation } from './recovery/declaration.ts';
 import { dropOperation } from './recovery/leftovers.ts';
+import { ignoreSource } from './source/file.ts';
 
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or must not wait for the active operation. */
 export async function startOperation(
@@ -22,6 +23,7 @@ export async function startOperation(
   // Check again for an operation in progress, because one may have started since the plan was made.
   const late = await notItsTurn({ store }, draftOperation(plan.spec, 0));
   if (late !== undefined) throw new OperationError('refused', late.message, 'Finish or abort it first.');
+  await ignoreSource(plan.spec, plan.source);
   // Save a copy of the `--to` bundle, unless it is in a Secret, which the controller copies itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   // A queued operation gets no finalizer: it has nothing to undo, and its abort must not touch the running one's

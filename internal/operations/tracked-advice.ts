@@ -1,12 +1,68 @@
+import { relative, sep } from 'node:path';
+import { adviceText } from '../../api/v1alpha1/index.ts';
 import type { BundleDocument } from '../../pkg/bundle/index.ts';
-import { mendGitAdvice, type TrackedFile, untrackAdvice, untrackCommand } from '../store/directory/tracked-text.ts';
+import { printable } from '../rotation/clients/printable.ts';
+import { fix } from '../rotation/remedies/remedy.ts';
+import {
+  gapsClause,
+  ignoreCommand,
+  mendGitAdvice,
+  type TrackedFile,
+  trackedProblem,
+  untrackAdvice,
+  untrackCommand,
+} from '../store/directory/tracked-text.ts';
 import type { ClusterStore } from '../store/index.ts';
+import type { KeysInGit } from './stale/keys-in-git.ts';
 import { encryptAgainCommand, encryptCommand } from './stale/sops-commands.ts';
 import { ruleToAdd, sopsRuleOf } from './stale/sops-rule.ts';
 
+type Store = Pick<ClusterStore, 'directory' | 'kept' | 'readBundle'>;
+
+/** Words the result of a search for the current keys. Files in `directory` are named without it. */
+export async function keysInGitLines(
+  store: Store,
+  { tracked, unignored, incomplete }: KeysInGit,
+  directory: string,
+): Promise<{ readonly tracked: string[]; readonly others: string[] }> {
+  const nameOf = (path: string): string =>
+    printable(path.startsWith(directory + sep) ? relative(directory, path) : path, Number.POSITIVE_INFINITY);
+  return {
+    tracked: tracked.length > 0 ? [await trackedLine(store, tracked, nameOf)] : [],
+    others: [
+      ...(unignored.length > 0 ? [unignoredLine(unignored, nameOf)] : []),
+      ...incomplete.map(
+        (folder) => `Ichor could not search every file in ${folder}, so git may have current keys in others.`,
+      ),
+    ],
+  };
+}
+
+async function trackedLine(
+  store: Store,
+  files: readonly TrackedFile[],
+  nameOf: (path: string) => string,
+): Promise<string> {
+  const plain = files.filter(({ gaps, gitError }) => gaps === undefined && gitError === undefined);
+  const others = files.filter((file) => !plain.includes(file));
+  const names = plain.map(({ path }) => nameOf(path)).join(', ');
+  const problem = [
+    ...(plain.length > 0 ? [`git tracks ${names} with current keys in plain text`] : []),
+    ...(others.length > 0 ? [trackedProblem(others, nameOf)] : []),
+  ].join(', and ');
+  const ways = await waysOutOfGit(store, files, 'check whether an earlier commit has these keys');
+  return `${problem}. ${adviceText({ reason: 'BundleUnavailable', remedies: ways.map((way) => fix(way)) })}`;
+}
+
+function unignoredLine(files: readonly TrackedFile[], nameOf: (path: string) => string): string {
+  const names = files.map(({ path, gaps }) => nameOf(path) + (gaps ? ` (its ${gapsClause(gaps)})` : ''));
+  const them = files.length === 1 ? 'it' : 'them';
+  return `git would add ${names.join(', ')} with current keys in plain text. Before you commit, encrypt ${them}, or have git ignore ${them}: ${ignoreCommand(files)}`;
+}
+
 /** The ways to keep the keys of tracked files out of git, best first. Each is enough for all the files. */
 export async function waysOutOfGit(
-  store: Pick<ClusterStore, 'directory' | 'kept' | 'readBundle'>,
+  store: Store,
   files: readonly TrackedFile[],
   then: string,
 ): Promise<[string, ...string[]]> {

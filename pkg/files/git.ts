@@ -1,8 +1,9 @@
-import { execFile } from 'node:child_process';
+import { type ExecFileException, execFile } from 'node:child_process';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
 export const GIT_TIMEOUT_MS = 30_000;
+export const GIT_MAX_BYTES: number = 64 * 2 ** 20;
 
 interface WorkTree {
   readonly top: string;
@@ -27,19 +28,26 @@ export function gitPattern(name: string): string {
 
 /**
  * The names that `git add -A` would stage if they existed in `directory`: tracked files, and files that no rule ignores.
- * Empty outside a work tree, and if git cannot run there.
+ * Empty outside a work tree.
  */
-export async function visibleToGit(directory: string, names: readonly string[]): Promise<string[]> {
-  if (names.length === 0 || (await workTreeOf(directory)) === undefined) return [];
+export async function stageableByGit(directory: string, names: readonly string[]): Promise<string[] | GitFailure> {
+  if (names.length === 0 || !(await hasGitAbove(await realpath(directory)))) return [];
   return new Promise((done) => {
     const options = { cwd: directory, timeout: GIT_TIMEOUT_MS };
-    const git = execFile('git', ['check-ignore', '--stdin', '-z'], options, (error, stdout) => {
-      const ignored = stdout.split('\0');
+    const git = execFile('git', ['check-ignore', '--stdin', '-z'], options, (error, stdout, stderr) => {
       // `git check-ignore` exits with code 1 if none of the names is ignored, which is not a failure.
-      done(error === null || error.code === 1 ? names.filter((name) => !ignored.includes(`./${name}`)) : []);
+      if (error !== null && error.code !== 1) return done(failureOf(error, stderr));
+      const ignored = stdout.split('\0');
+      done(names.filter((name) => !ignored.includes(`./${name}`)));
     });
     git.stdin?.on('error', () => undefined).end(names.map((name) => `./${name}\0`).join(''));
   });
+}
+
+/** As {@link stageableByGit}, but empty if git fails. A warning must not rely on this. */
+export async function visibleToGit(directory: string, names: readonly string[]): Promise<string[]> {
+  const visible = await stageableByGit(directory, names);
+  return 'gitError' in visible ? [] : visible;
 }
 
 /** Git is missing or has failed inside a work tree, so it may track any file there. */
@@ -49,34 +57,40 @@ export interface GitFailure {
 
 /** Whether a file is in git's index. Only `false` says that it is not. */
 export async function trackingOf(path: string): Promise<boolean | GitFailure> {
-  const names = await inIndex(dirname(path), [`:(literal)${basename(path)}`]);
+  const names = await listFiles(dirname(path), [`:(literal)${basename(path)}`]);
   return 'gitError' in names ? names : names.length > 0;
 }
 
 /** The files in git's index, at any depth below `directory`, whose names match one of these patterns. */
 export function trackedBelow(directory: string, patterns: readonly string[]): Promise<string[] | GitFailure> {
   const pathspecs = patterns.map((pattern) => `:(glob)**/${pattern}`);
-  return inIndex(directory, pathspecs);
+  return listFiles(directory, pathspecs);
 }
 
-/** The only place that asks git what it tracks. */
-async function inIndex(directory: string, pathspecs: readonly string[]): Promise<string[] | GitFailure> {
+/** The only place that asks git what it tracks. `options` are those of `git ls-files`. */
+export async function listFiles(
+  directory: string,
+  pathspecs: readonly string[],
+  options: readonly string[] = [],
+): Promise<string[] | GitFailure> {
   const cwd = await realpath(directory).catch(() => undefined);
   if (cwd === undefined || !(await hasGitAbove(cwd))) return [];
   return new Promise((done) => {
     // The user's environment may have turned the syntax of these pathspecs off.
-    const args = ['--no-literal-pathspecs', 'ls-files', '-z', '--', ...pathspecs];
-    execFile('git', args, { cwd, timeout: GIT_TIMEOUT_MS }, (error, stdout, stderr) => {
-      if (error === null) return done(stdout.split('\0').filter((name) => name !== ''));
-      const silent =
-        error.code === 'ENOENT' ? 'git: command not found' : `git ended with ${error.signal ?? error.code}`;
-      done({ gitError: stderr.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim() || silent });
-    });
+    const args = ['--no-literal-pathspecs', 'ls-files', '-z', ...options, '--', ...pathspecs];
+    execFile('git', args, { cwd, timeout: GIT_TIMEOUT_MS, maxBuffer: GIT_MAX_BYTES }, (error, stdout, stderr) =>
+      done(error === null ? stdout.split('\0').filter((name) => name !== '') : failureOf(error, stderr)),
+    );
   });
 }
 
+function failureOf({ code, signal }: ExecFileException, stderr: string): GitFailure {
+  const silent = code === 'ENOENT' ? 'git: command not found' : `git ended with ${signal ?? code}`;
+  return { gitError: stderr.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim() || silent };
+}
+
 /** Unlike {@link workTreeOf}, this counts a repository that is closed to this user, or is not mounted. */
-async function hasGitAbove(folder: string): Promise<boolean> {
+export async function hasGitAbove(folder: string): Promise<boolean> {
   const isHere = await stat(join(folder, '.git', 'HEAD')).then(
     () => true,
     // In a linked work tree or a submodule, `.git` is a file.

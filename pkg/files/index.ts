@@ -3,13 +3,15 @@ export {
   gitCanReplace,
   gitPattern,
   gitTopOf,
+  hasGitAbove,
   hasIgnoreRule,
   isIgnoredByGit,
+  stageableByGit,
   trackedBelow,
   trackingOf,
   visibleToGit,
 } from './git.ts';
-export { committedInGit, stagedInGit, storedByGit } from './git-content.ts';
+export { blobsInGit, committedInGit, isLfsPointer, storedByGit } from './git-content.ts';
 export {
   endTemporaryExclusion,
   excludeFromGit,
@@ -27,6 +29,7 @@ export {
   settleOwnIgnoreFile as revealOwnIgnoreFile,
   stopExcludingFromGit,
 } from './git-ignore.ts';
+export { type GitListing, type ListedFile, listedByGit, superprojectOf } from './git-listing.ts';
 export { homeDirectory } from './home-directory.ts';
 export { makeFolder } from './make-folder.ts';
 export { readLimited, readProblem, TooLargeError } from './read-limited.ts';

@@ -207,7 +207,7 @@ export function generateLine({ talosVersion, kubernetesVersion, installImage, pa
     `--kubernetes-version ${shellQuote(kubernetesVersion ?? 'KUBERNETES_VERSION')}`,
     ...(takesPatch ? [`--config-patch-control-plane ${shellQuote(`@${patch}`)}`] : []),
   ];
-  return `Generate the control plane config for the versions that the cluster ran then, with your own patches first: ${command.join(' ')}`;
+  return `Generate the control plane config, which must stay out of git, for the versions that the cluster ran then, with your own patches first: ${command.join(' ')}`;
 }
 
 /** `ichor etcd backup delete` */

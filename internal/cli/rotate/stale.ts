@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { trackingOf, visibleToGit } from '../../../pkg/files/index.ts';
+import { plainSource } from '../../operations/source/file.ts';
+import { currentKeysInGit } from '../../operations/stale/current-keys.ts';
 import { recordsWarning } from '../../operations/stale/git-exposure.ts';
 import {
   COPIES_ELSEWHERE,
@@ -8,11 +10,12 @@ import {
   staleAnnotations,
   staleCopiesOf,
 } from '../../operations/stale/stale-copies.ts';
-import { trackedInPlain } from '../../store/directory/tracked-keys.ts';
+import { keysInGitLines } from '../../operations/tracked-advice.ts';
 import { documentPath } from '../../store/files/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import type { Invocation } from '../command.ts';
 import type { OpenCluster } from '../open-cluster.ts';
-import type { OpenedTarget, Suggesting } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
 type Part = 'plan' | 'summary';
@@ -28,7 +31,7 @@ interface StaleCopies {
 /** The copies of the secrets that the rotation does not update. */
 export async function staleCopiesFor(
   part: Part,
-  invocation: Suggesting,
+  invocation: Invocation,
   target: OpenedTarget,
   rotation?: Rotation,
 ): Promise<StaleCopies> {
@@ -39,9 +42,10 @@ export async function staleCopiesFor(
     refresh,
     command: file && storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format}`),
   }));
-  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target, part))] : [];
+  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await patchWarning(target))] : [];
   const label = part === 'plan' ? 'Will be stale' : 'Now stale';
   const lines = [
+    ...(part === 'plan' ? [] : await plainKeySteps(invocation, target, rotation)),
     ...warnings,
     ...(isLocal && rotation?.metadata ? await recordsWarning(target.directory, rotation.metadata) : []),
     ...(part === 'plan' ? [] : local.flatMap(({ step }) => step ?? [])),
@@ -75,27 +79,35 @@ async function unusedBundles({ directory, store }: OpenCluster, part: Part): Pro
     .map((name) => `Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`);
 }
 
-/**
- * Warns if git tracks the bundle but ignores the encryption patch. The summary also repeats the plan's notes on tracked
- * files with plain keys.
- */
-async function gitWarnings({ directory, store, files }: OpenCluster, part: Part): Promise<string[]> {
-  const { path } = await store.readBundle();
-  const tracked =
-    part === 'plan' ? [] : await trackedInPlain([path, files.path('talosconfig'), files.path('kubeconfig')]);
+/** Warns if git tracks the bundle but ignores the encryption patch. */
+async function patchWarning({ directory, store }: OpenCluster): Promise<string[]> {
   const patch = relative(directory, documentPath(directory, ENCRYPTION_PATCH_DOCUMENT));
   const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
-  const needsPatch = isIgnored && (await trackingOf(path)) === true;
+  return isIgnored && (await trackingOf((await store.readBundle()).path)) === true
+    ? [`Git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
+    : [];
+}
+
+/** The files that have the new keys in plain text: those that a commit would publish, and the `--to` file. */
+async function plainKeySteps(
+  { environment: { clock } }: Invocation,
+  { directory, store }: OpenedTarget,
+  rotation: Rotation | undefined,
+): Promise<string[]> {
+  // A user who may not read the controller's bundle still gets a summary.
+  const bundle = (await store.readBundle().catch(() => undefined))?.bundle;
+  if (bundle === undefined) return [];
+  const found = await currentKeysInGit(store, { folders: [directory], now: clock.now() });
+  // The plan has said if there is too much to search, and has been refused if git's failure mattered.
+  const certain = { ...found, tracked: found.tracked.filter(({ gitError }) => gitError === undefined), incomplete: [] };
+  const { tracked, others } = await keysInGitLines(store, certain, directory);
+  const source = rotation && (await plainSource(rotation.spec, bundle));
   return [
-    ...tracked.flatMap(({ path: each, gitError, gaps }) => {
-      if (gitError !== undefined) return [];
-      const name = relative(directory, each);
-      return gaps === undefined
-        ? `Git tracks ${name}, which holds plain keys. Untrack or encrypt it before you commit.`
-        : `Git tracks ${name}, whose SOPS rule leaves ${gaps.fields.join(', ')} unencrypted.`;
-    }),
-    ...(needsPatch
-      ? [`Git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
+    ...[...tracked, ...others].map((line) => line.replace(/^git/, 'Git')),
+    ...(source
+      ? [
+          `${source.path} has the new keys in plain text. Unless a tool or a further rotation needs it, delete it once you have backed up the bundle.`,
+        ]
       : []),
   ];
 }

@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { RotationSource, sourceName, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { PIPED_SOURCE, RotationSource, sourceName, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { hasFingerprint } from '../../../pkg/bundle/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
+import { ignoreSource } from '../../operations/source/file.ts';
 import type { Source } from '../../operations/source/targets.ts';
 import { printable } from '../../rotation/clients/printable.ts';
 import { readPartialRotation, saveSourceBundle } from '../../store/source-bundle.ts';
@@ -12,7 +13,6 @@ import type { Invocation } from '../command.ts';
 import type { OpenedTarget } from '../open-target.ts';
 
 const SECRET_PREFIX = 'secret/';
-const PIPED = 'the piped bundle';
 
 /**
  * Reads the bundle that `--to` names. If the input holds several, `chosen` is the fingerprint of the one that an
@@ -50,7 +50,7 @@ async function readSource(
   });
   const resource = source.resource === undefined ? '' : ` (${printable(source.resource)})`;
   const path = resolve(invocation.environment.workingDirectory, location) + (part === undefined ? '' : `#${part}`);
-  const isLasting = labelOf(location) !== PIPED && RotationSource.safeParse({ path }).success;
+  const isLasting = labelOf(location) !== PIPED_SOURCE && RotationSource.safeParse({ path }).success;
   return { bundle: document.bundle, name: labelOf(location) + resource, ...(isLasting && { path }) };
 }
 
@@ -68,7 +68,7 @@ function parse({ environment }: Invocation, given: string): { location: string; 
  * ordinary files, and is a usual place for keys.
  */
 function labelOf(location: string): string {
-  return location === '-' || /^\/(dev|proc)\/(?!shm\/)/.test(location) ? PIPED : printable(basename(location));
+  return location === '-' || /^\/(dev|proc)\/(?!shm\/)/.test(location) ? PIPED_SOURCE : printable(basename(location));
 }
 
 /** On a resume, throws `refused` if `--to` names different secrets from those that the operation is rotating to. */
@@ -99,6 +99,8 @@ export async function checkSameSource(
   if (source === undefined) return;
   if (!hasFingerprint(source.bundle, to.fingerprint))
     throw refusal(`${sourceName(to)} as it was at the start, and --to holds other secrets`);
+  // The file may have been moved since the start.
+  await ignoreSource({ ...spec, rotation: { to: { path: source.path } } }, source.bundle);
   // Save the `--to` bundle again, in case the store's copy was lost before the rotation records were written.
   if (status.stage === 'Pending' && to.secretRef === undefined) await saveSourceBundle(cluster.store, source.bundle);
 }

@@ -1,18 +1,15 @@
-import { basename, dirname, relative, sep } from 'node:path';
-import { adviceText } from '../../../api/v1alpha1/index.ts';
+import { basename, dirname } from 'node:path';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import type { ClusterView } from '../../operations/cluster-view.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { mergeTargets } from '../../operations/handoff/merge.ts';
 import { hasLeakOnRecord } from '../../operations/leak-on-record.ts';
+import { currentKeysInGit } from '../../operations/stale/current-keys.ts';
 import { hiddenRulesWarning } from '../../operations/stale/git-exposure.ts';
-import { trackedCurrentKeys } from '../../operations/status/tracked-keys.ts';
-import { waysOutOfGit } from '../../operations/tracked-advice.ts';
-import { fix } from '../../rotation/remedies/remedy.ts';
+import { keysInGitLines } from '../../operations/tracked-advice.ts';
+import { someNames } from '../../rotation/names.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import { guardBackups } from '../../store/directory/git-backups.ts';
-import { ifTracked, trackedInPlain } from '../../store/directory/tracked-keys.ts';
-import { trackedProblem } from '../../store/directory/tracked-text.ts';
 import { copyName } from '../../store/owner-steps.ts';
 import type { UnexportedCopy } from '../../store/store.ts';
 import type { Invocation } from '../command.ts';
@@ -53,46 +50,33 @@ export async function custodyOf(
   };
 }
 
-/** Says so if git tracks a current key in plain text, or cannot tell. Only the first fails the check, after a leak. */
+/** Names the files with a current key that git tracks, may track or would add. Only the first fails the check, after a leak. */
 export async function trackedKeyLines(
-  { environment: { homeDirectory, env, clock } }: Invocation,
-  { store, files, directory }: OpenedTarget,
+  { environment: { homeDirectory, workingDirectory, env, clock } }: Invocation,
+  { kind, store, files, directory }: OpenedTarget,
   view: ClusterView,
   isOutdated: boolean,
 ): Promise<{ readonly warnings: readonly string[]; readonly failures: readonly string[] }> {
-  const credentials = [
-    files.path('talosconfig'),
-    files.path('kubeconfig'),
-    ...(await mergeTargets(homeDirectory, env)),
-  ];
-  const paths = await trackedCurrentKeys(store, credentials, isOutdated);
-  if (paths.length === 0) return { warnings: [], failures: [] };
-  const nameOf = (path: string): string => (path.startsWith(directory + sep) ? relative(directory, path) : path);
-  const inPlain = await trackedInPlain(paths);
-  // Git's index may have a key that the file itself no longer has.
-  const tracked = await Promise.all(
-    paths.map(async (path) => inPlain.find((each) => each.path === path) ?? (await ifTracked(path)) ?? { path }),
-  );
-  const plain = tracked.filter(({ gaps, gitError }) => gaps === undefined && gitError === undefined);
-  const others = tracked.filter((file) => !plain.includes(file));
-  const names = plain.map(({ path }) => nameOf(path)).join(', ');
-  const problem = [
-    ...(plain.length > 0 ? [`git tracks ${names} with current keys in plain text`] : []),
-    ...(others.length > 0 ? [trackedProblem(others, nameOf)] : []),
-  ].join(', and ');
-  const ways = await waysOutOfGit(store, tracked, 'check whether an earlier commit has these keys');
-  const lines = [`${problem}. ${adviceText({ reason: 'BundleUnavailable', remedies: ways.map((way) => fix(way)) })}`];
-  const isCertain = tracked.some(({ gitError }) => gitError === undefined);
+  // A TalosCluster has no folder in the owner's repository, so the current one stands for it.
+  const isInProject = kind === 'controller' && workingDirectory !== homeDirectory;
+  const found = await currentKeysInGit(store, {
+    folders: isInProject ? [workingDirectory, directory] : [directory],
+    files: [files.path('talosconfig'), files.path('kubeconfig'), ...(await mergeTargets(homeDirectory, env))],
+    now: clock.now(),
+    isOutdated,
+  });
+  const { tracked, others } = await keysInGitLines(store, found, directory);
+  const isCertain = found.tracked.some(({ gitError }) => gitError === undefined);
   return isCertain && (await hasLeakOnRecord({ store, view, clock }))
-    ? { warnings: [], failures: lines }
-    : { warnings: lines, failures: [] };
+    ? { warnings: others, failures: tracked }
+    : { warnings: [...tracked, ...others], failures: [] };
 }
 
 /** Keeps the etcd backups on this host out of git, and warns of those that it tracks or can still stage. */
 async function backupWarnings({ store, directory }: OpenedTarget): Promise<string[]> {
   // The list may be damaged, or closed to a user who may only read the status.
   const listed = (await readBackups(store).catch(() => [])).map(({ path }) => path);
-  const { tracked, unignored } = await guardBackups(directory, listed);
+  const { tracked, unignored, unknown } = await guardBackups(directory, listed);
   return [
     ...tracked.map(
       (path) =>
@@ -102,5 +86,8 @@ async function backupWarnings({ store, directory }: OpenedTarget): Promise<strin
       (path) =>
         `Warning: git does not ignore the etcd backup ${path}, and Ichor could not change that. Add it to the end of .gitignore, or move it out of the work tree.`,
     ),
+    ...(unknown.length > 0
+      ? [`Warning: git failed when asked, and may track these etcd backups: ${someNames(unknown)}.`]
+      : []),
   ];
 }

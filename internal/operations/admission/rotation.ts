@@ -63,7 +63,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
       : observation.machines;
   const outdated = await storeNotCurrent(facts, machines, observation.operation);
   if (outdated !== undefined) return outdated;
-  const exposed = await exposureRefusal(facts, operation, ahead);
+  const exposed = await exposureRefusal(facts, move, ahead);
   if (exposed !== undefined) return exposed;
 
   const found = startBlocker(observation, facts.settings);
@@ -101,12 +101,12 @@ async function blockerRefusal(blocker: Blocker, isOfStart: boolean, refused: Ref
  */
 async function exposureRefusal(
   facts: Facts,
-  operation: TalosOperation,
+  { operation, source }: Rotate,
   ahead: TalosOperation | undefined,
 ): Promise<Refusal | undefined> {
   if (operation.metadata.uid !== DRAFT_UID) return undefined;
   const refusal =
-    (await trackedKeysRefusal(facts, operation)) ??
+    (await trackedKeysRefusal(facts, operation, source)) ??
     (isLeakResponse(operation) ? await removedReaderRefusal(facts) : undefined);
   if (refusal === undefined || ahead !== undefined) return refusal;
   const { records } = await readKnowledge(facts.store);

@@ -6,6 +6,7 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
@@ -14,6 +15,7 @@ import { type TrackedFile, trackedProblem } from '../../store/directory/tracked-
 import { documentPath } from '../../store/files/document-files.ts';
 import { credentialPath, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { hasLeakOnRecord } from '../leak-on-record.ts';
+import { trackedSource } from '../source/file.ts';
 import { waysOutOfGit } from '../tracked-advice.ts';
 import type { Facts } from './facts.ts';
 import type { Refusal } from './move.ts';
@@ -30,15 +32,19 @@ const FIELDS: readonly (readonly [RegExp, Target])[] = [
 ];
 
 /**
- * Refuses a new rotation that would put a plain key into a file that git tracks. After a leak, it also refuses to write
- * such a file at all, which may be how the old secrets leaked.
+ * Refuses a new rotation that would take a plain key from a file that git tracks, or put one there. After a leak, it also
+ * refuses to write such a file at all, which may be how the old secrets leaked.
  */
-export async function trackedKeysRefusal(facts: Facts, operation: TalosOperation): Promise<Refusal | undefined> {
-  const source = isLeakResponse(operation) ? await trackedSource(operation) : undefined;
+export async function trackedKeysRefusal(
+  facts: Facts,
+  operation: TalosOperation,
+  given?: SecretsBundle,
+): Promise<Refusal | undefined> {
+  const source = await trackedSource(operation.spec, given);
   if (source !== undefined) {
     return {
       reason: 'SourceRefused',
-      message: `${trackedProblem([source])}, so its secrets may have leaked too`,
+      message: `${trackedProblem([source])}, so its secrets may have leaked${isLeakResponse(operation) ? ' too' : ''}`,
       first: [byHand(`Use new keys: ${CLAUSES.generatedKeys.cli}, or generate a bundle that git has never held.`)],
     };
   }
@@ -75,24 +81,13 @@ async function refusalFor({ store }: Facts, files: readonly TrackedFile[]): Prom
 /** What the plan of an ordinary rotation says of tracked files that do not stop it. */
 export async function trackedKeysNotes(facts: Owner, operation: TalosOperation): Promise<Note[]> {
   if (isLeakResponse(operation)) return [];
-  const source = await trackedSource(operation);
   const files = await trackedDestinations(facts, operation);
-  const sentence = (file: TrackedFile, keys: string): string =>
-    `${trackedProblem([file]).replace(/^git/, 'Git')}, so whoever reads the repository has ${keys}.`;
+  const sentence = (file: TrackedFile): string =>
+    `${trackedProblem([file]).replace(/^git/, 'Git')}, so whoever reads the repository has those keys.`;
   return notes(
     'risk',
-    ...files.map((file) => file.gitError === undefined && !getsNewKey(file, operation) && sentence(file, 'those keys')),
-    source !== undefined && sentence(source, 'the new keys'),
+    ...files.map((file) => file.gitError === undefined && !getsNewKey(file, operation) && sentence(file)),
   );
-}
-
-async function trackedSource({ spec }: TalosOperation): Promise<TrackedFile | undefined> {
-  const path = spec.rotation?.to?.path;
-  if (path === undefined) return undefined;
-  // `FILE#NAME` selects one of the bundles in a file.
-  const files = await trackedInPlain([path, path.replace(/#[^#]*$/, '')]);
-  // Ichor writes nothing to the source, so a git that fails is no reason to refuse it.
-  return files.find(({ gitError }) => gitError === undefined);
 }
 
 async function trackedDestinations(

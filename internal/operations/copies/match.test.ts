@@ -4,7 +4,7 @@ import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { issueLeaf, Secret, signToken } from '../../../pkg/pki/index.ts';
 import { aBundleDocument, aNewCa } from '../../../test/builders/bundle.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
-import { secretsMatcher } from '../stale/stale-files.ts';
+import { secretsMatcher } from '../stale/secrets-matcher.ts';
 import { copyMatcher } from './match.ts';
 
 const { bundle } = await aBundleDocument();

@@ -5,7 +5,8 @@ import { EXPORT_NAME } from '../../store/directory/encrypted-bundle.ts';
 import { documentsIn } from '../../store/documents.ts';
 import { findBundle } from '../../store/index.ts';
 import { encryptedCopyIn, isBundle, isOwnAnywhere } from '../stale/encrypted-copies.ts';
-import { collectFiles, SEARCH_LIMITS, secretsMatcher, workTreesOf } from '../stale/stale-files.ts';
+import { secretsMatcher } from '../stale/secrets-matcher.ts';
+import { collectFiles, SEARCH_LIMITS, workTreesOf } from '../stale/stale-files.ts';
 
 /** A file in which the owner seems to keep the cluster's bundle. */
 export interface NearbySource {

@@ -46,6 +46,7 @@ import { draftOperation, openResponse, operationUnderWay } from '../operations.t
 import { withoutSharedKey } from '../policy/leak.ts';
 import { endingOf } from '../recovery/escalate.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
+import { sourceFileNotes } from '../source/file.ts';
 import { readerNotes } from '../stale/bundle-readers.ts';
 import { waitNotice } from '../wait-notice.ts';
 import { planWorkloads } from '../workloads/plan.ts';
@@ -280,6 +281,7 @@ async function findingsFor(
       observation,
       (dependents.pods ?? []).map(({ owner }) => owner),
     ),
+    ...(await sourceFileNotes(operation.spec, source)),
     ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...storageWarnings),

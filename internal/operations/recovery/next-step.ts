@@ -1,13 +1,16 @@
 import {
   adviceFor,
+  CLAUSES,
   intentOf,
   isRepair,
   type NextStep,
+  PIPED_SOURCE,
   TARGETS,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { isProxyFault } from '../../../pkg/net/index.ts';
 import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
+import { NO_ENDPOINTS } from '../../engine/index.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { downAtHandOff } from '../../rotation/owner-steps/before-switch.ts';
@@ -21,6 +24,7 @@ import type { AdvisedStep } from '../admission/move.ts';
 import { PLAIN_REPAIR, toFinish, toRepair, toReplaceExpired, toRotate } from '../admission/steps.ts';
 import { toResumeRecords } from '../admission/store.ts';
 import { followable } from '../admission/ways-out.ts';
+import { missingEndpointsAdvice } from '../endpoint-advice.ts';
 import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
 import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
@@ -40,6 +44,9 @@ function noAnswer({ isSlow }: Compared): NextStep {
  * unblocks it. If there is none, the step is manual. Called only for a cluster with findings.
  */
 export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): Promise<NextStep> {
+  const endpoints = facts.view.givenEndpoints ?? (await facts.store.endpoints());
+  if (endpoints.length === 0 && nodes.incomplete !== undefined)
+    return fix(`Ichor could ask no node, because ${NO_ENDPOINTS}. ${missingEndpointsAdvice(facts.store)}`);
   if (nodes.outdated.length > 0) return outdatedStep(facts, nodes.outdated, nodes.unordered);
   let byHand: NextStep | undefined;
   for (const step of await wanted(facts, stored, nodes)) {
@@ -106,11 +113,18 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
         excludeNodes: without([...options.excludeNodes, ...ahead]),
         targets: revived,
       }),
-    partial && toRotate(facts, `Rotate the rest to ${partial.source}.`, { ...options, targets: partial.remaining }),
+    partial && toRotate(facts, restText(partial.source), { ...options, targets: partial.remaining }),
     drift.length > 0 && toRepair('Bring the nodes back to the bundle.'),
     rebootRequired.length > 0 && toRepair('Reboot the control planes, so that etcd reloads its CAs.'),
     unconfirmed.length > 0 && toRepair(DOUBT, { ...PLAIN_REPAIR, approved: unconfirmed }),
   ].filter((step) => typeof step === 'object');
+}
+
+/** Ichor keeps no copy of a bundle after its rotation. */
+function restText(source: string): string {
+  return source.startsWith(PIPED_SOURCE)
+    ? `If you have kept ${source}, rotate the rest to it. If not, ${CLAUSES.generatedKeys.cli}.`
+    : `Rotate the rest to ${source}.`;
 }
 
 /** The step for the operation in progress. A node that is down comes first, whatever the operation waits for. */

@@ -5,33 +5,42 @@ import {
   hasOwnersIgnoreRules,
   isIgnoredByGit,
   shellQuote,
+  stageableByGit,
   trackingOf,
-  visibleToGit,
 } from '../../../pkg/files/index.ts';
 
-/** Why `git add` would stage a file. */
-export type Exposure = 'tracked' | 'not ignored';
+/** Why `git add` would stage a file. It is `unknown` if git has failed. */
+export type Exposure = 'tracked' | 'not ignored' | 'unknown';
 
 /** The files that `git add` would stage. They may be in several work trees. */
 export async function exposuresOf(paths: readonly string[]): Promise<Map<string, Exposure>> {
-  const tops = await Promise.all(paths.map((path) => gitTopOf(dirname(path)).catch(() => undefined)));
+  const tops = await Promise.all(paths.map((path) => topOf(dirname(path)).catch(() => undefined)));
   const exposures = new Map<string, Exposure>();
   for (const [top, files] of Map.groupBy(paths, (_, index) => tops[index])) {
     if (top === undefined) continue;
     const names = files.map((path) => relative(top, path));
-    const visible = await visibleToGit(top, names);
-    for (const path of files.filter((each) => visible.includes(relative(top, each))))
-      exposures.set(path, (await trackingOf(path)) === false ? 'not ignored' : 'tracked');
+    const visible = await stageableByGit(top, names);
+    for (const path of files) {
+      if ('gitError' in visible) exposures.set(path, 'unknown');
+      else if (visible.includes(relative(top, path)))
+        exposures.set(path, (await trackingOf(path)) === false ? 'not ignored' : 'tracked');
+    }
   }
   return exposures;
 }
 
+/** A repository that is closed to this user has no known top, and git then fails in the folder itself. */
+async function topOf(folder: string): Promise<string> {
+  return (await gitTopOf(folder)) ?? folder;
+}
+
 /** What to do before the new keys are written to plain files that git would stage. */
 export function exposureAdvice(exposure: Exposure, files: 'it' | 'them'): string {
-  const [fact, step] =
-    exposure === 'tracked'
-      ? [`Git tracks ${files}`, `untrack ${files} (git rm --cached) and add ${files} to .gitignore`]
-      : [`Git does not ignore ${files}`, `add ${files} to .gitignore`];
+  const [fact, step] = {
+    tracked: [`Git tracks ${files}`, `untrack ${files} (git rm --cached) and add ${files} to .gitignore`],
+    'not ignored': [`Git does not ignore ${files}`, `add ${files} to .gitignore`],
+    unknown: [`Git failed when asked, and may track ${files}`, `check that git ignores ${files}`],
+  }[exposure];
   return `${fact}, so you could commit the new keys. Unless a git filter encrypts ${files}, first ${step}.`;
 }
 
@@ -40,7 +49,9 @@ export async function recordsWarning(
   directory: string,
   { name }: Pick<TalosOperation['metadata'], 'name'>,
 ): Promise<string[]> {
-  const visible = await visibleToGit(directory, [`operations/${name}.yaml`, 'audit.jsonl']);
+  const names = [`operations/${name}.yaml`, 'audit.jsonl'];
+  const answer = await stageableByGit(directory, names);
+  const visible = 'gitError' in answer ? names : answer;
   if (visible.length === 0) return [];
   return [
     `Read ${visible.join(' and ')} before you push to a public repository. Ichor's records hold no keys, but can name nodes, workloads, users and their addresses.`,

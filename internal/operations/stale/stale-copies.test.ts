@@ -97,6 +97,23 @@ it('warns of each plain copy that git would stage, also of the imported file', a
   ]);
 });
 
+it('still warns of a copy and of the records if git fails', async () => {
+  await using folder = await repository({ 'w1.yaml': worker });
+
+  expect(await staleCopiesOf(folder.store)).toMatchObject([{ refresh: expect.stringMatching(/^Git failed/) }]);
+  expect(await recordsWarning(folder.store.directory, { name: 'a' })).toHaveLength(1);
+});
+
+it('does not replace an imported file with the one from --to, which may be plain', async () => {
+  await using folder = await repository({});
+  const origin = { kind: 'bundle', path: join(folder.path, 'a.sops.yaml') };
+  writeFileSync(join(folder.path, 'talos/imported-from.json'), JSON.stringify(origin));
+
+  const copies = await staleCopiesOf(folder.store, { spec: { rotation: { to: { name: 'next.yaml' } } } });
+
+  expect(copies).toMatchObject([{ refresh: expect.not.stringContaining('next.yaml'), export: { format: 'original' } }]);
+});
+
 it.each([
   ['', [expect.stringMatching(/operations\/a.yaml and audit.jsonl .* public repository/)]],
   ['talos/', []],
@@ -111,6 +128,7 @@ it("says to hold applies for a Terraform state, and finds this cluster's address
   const other = bytes.toString().replaceAll(/: \S+/g, ': other');
   const state = aTerraformState({ lab: other, prod: bytes.toString() });
   await using folder = await repository({ 'infra/terraform.tfstate': state, 'infra/terraform.tfstate.backup': state });
+  await git(folder.path, 'echo infra >.gitignore');
   const address = 'module.talos.talos_machine_secrets.this["prod"]';
 
   expect(await staleCopiesOf(folder.store)).toMatchObject([
@@ -127,6 +145,7 @@ it("says to hold applies for a Terraform state, and finds this cluster's address
 
 it('suggests no export for a Terraform state that only holds machine configs', async () => {
   await using folder = await repository({ 'a.tfstate': JSON.stringify({ version: 4, resources: [{ worker }] }) });
+  await git(folder.path, 'echo a.tfstate >.gitignore');
 
   const [copy] = await staleCopiesOf(folder.store);
 

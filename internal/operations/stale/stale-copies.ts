@@ -25,7 +25,8 @@ import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DO
 import { type Origin, readOrigin } from '../import/origin.ts';
 import { type EncryptedCopy, encryptedCopiesOf, isBundle } from './encrypted-copies.ts';
 import { type Exposure, exposureAdvice, exposuresOf } from './git-exposure.ts';
-import { findFiles, secretsMatcher, withWorkTrees } from './stale-files.ts';
+import { secretsMatcher } from './secrets-matcher.ts';
+import { findFiles, withWorkTrees } from './stale-files.ts';
 import { resourcesIn } from './terraform-states.ts';
 
 const LISTED_FILES = 30;
@@ -230,14 +231,13 @@ async function holdsSource(path: string, current: SecretsBundle, { fingerprint }
   }
 }
 
-/** The advice for the source of a bundle. A `--to` rotation needs no export, because the user has the new bundle. */
+/** The advice for the source of a bundle. A tool that has generated the `--to` bundle needs no export. */
 function sourceCopy(origin: Origin, to: RotationSource | undefined): StaleCopy {
   const copy = exportedTo(origin);
-  if (to === undefined) return copy;
-  return {
-    what: copy.what,
-    refresh: `Apply no config from it. Once the cluster matches ${sourceName(to)}, switch to that.`,
-  };
+  if (to === undefined || !['terraform', 'pulumi', 'cluster-api'].includes(origin.kind)) return copy;
+  const name = sourceName(to);
+  const refresh = `Apply no config from it. If the same tool holds ${name}, switch to that once the cluster matches it. Otherwise: ${copy.refresh}`;
+  return { ...copy, refresh };
 }
 
 function exportedTo({ kind, path, resource }: Origin): StaleCopy {

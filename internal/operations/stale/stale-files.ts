@@ -1,27 +1,33 @@
-import { hash } from 'node:crypto';
-import type { Dirent } from 'node:fs';
-import { opendir, stat } from 'node:fs/promises';
+import { closeSync, constants, type Dirent, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
+import { opendir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { gitTopOf, homeDirectory, readLimited } from '../../../pkg/files/index.ts';
-import { isSearchable } from '../../../pkg/pki/index.ts';
+import { setImmediate } from 'node:timers/promises';
+import { STATE_LIMITS } from '../../../pkg/bundle/index.ts';
+import { gitTopOf, homeDirectory } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
-import { readClusterIdDigests } from '../../store/backup-keys.ts';
-import type { DocumentStore } from '../../store/index.ts';
-import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 
 /** The limits of the search for stale files. It runs in every plan, so it must be quick even in a large repository. */
 export const SEARCH_LIMITS = { depth: 12, entries: 20_000, files: 2_000, bytes: 64 * 2 ** 20 } as const;
 
 const SKIPPED_FOLDERS = new Set(['.git', '.terraform', 'node_modules']);
 const LIKELY_NAME = /\.(ya?ml|json|tfstate)(\.[\w-]+)?$/;
-/** A file with an unlikely name is read only up to this size, which is enough for a machine config. */
-const OTHER_FILE_BYTES = 2 ** 20;
+/** A binary file with an unlikely name is read only up to this size, which is enough for a machine config. */
+const BINARY_FILE_BYTES = 2 ** 20;
+/** The errors for a name that is gone, or is a symbolic link or a socket. */
+const NO_FILE = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO'];
+/** How many files are read before other work gets a turn. */
+const BATCH = 256;
+
+/** How much a search may read. */
+export interface ReadLimits {
+  readonly files: number;
+  readonly bytes: number;
+}
 
 /** The result of a search. */
 export interface FoundFiles {
   readonly files: readonly string[];
-  /** False if a limit ended the search. */
+  /** False if a limit ended the search, or a file could not be read. */
   readonly isComplete: boolean;
 }
 
@@ -34,62 +40,59 @@ export interface Search {
   readonly limits?: { readonly [Name in keyof typeof SEARCH_LIMITS]: number };
 }
 
-/**
- * Returns a predicate for text that contains one of the cluster's nine secrets, plain or in base64. It also matches
- * earlier cluster IDs and encryption keys, because an old config shares nothing with a fully rotated bundle.
- */
-export async function secretsMatcher(
-  store: Pick<DocumentStore, 'readDocument'>,
-  bundle: SecretsBundle,
-): Promise<(text: string) => boolean> {
-  const encryptionKeys = [...(await readCurrentKeys(store, bundle)), ...(await readRetiredKeys(store))];
-  const privateKeys = [...CA_TARGETS.map((target) => caOf(bundle, target).key), bundle.serviceAccount.privateKey];
-  const values = [
-    ...[bundle.trustdToken, bundle.bootstrapToken, bundle.clusterSecret].map((secret) => secret.expose()),
-    ...encryptionKeys.map(({ secret }) => secret.expose()),
-    // Search for a private key by one line of its PEM block, which matches at any indentation.
-    ...privateKeys.flatMap((key) => /^[A-Za-z0-9+/]{64}/m.exec(key.expose()) ?? []),
-  ];
-  const needles = values.filter(isSearchable).flatMap((value) => [value, ...base64Forms(value)]);
-  const clusterIds = new Set(await readClusterIdDigests(store, bundle));
-  const hasClusterId = (text: string): boolean =>
-    [...text.matchAll(/\b(?:id|clusterID)\\?["']?: *\\?["']?([\w+/-]{43}=)/g)].some(([, id = '']) =>
-      clusterIds.has(hash('sha256', id)),
-    );
-  return (text) => needles.some((needle) => text.includes(needle)) || hasClusterId(text);
-}
-
-/** What a value looks like inside base64 text, at each of the three offsets that it can have. */
-function base64Forms(value: string): string[] {
-  return [0, 1, 2].map((skip) =>
-    Buffer.from(value).toString('base64', skip, skip + Math.floor((value.length - skip) / 3) * 3),
-  );
-}
-
-/** Searches files by content, the nearest and likeliest first. Follows no symbolic link. */
+/** Searches the files below some folders by content, the nearest first. */
 export async function findFiles(search: Search, matches: (text: string, path: string) => boolean): Promise<FoundFiles> {
-  const { limits = SEARCH_LIMITS } = search;
   const listing = await listFiles(search);
-  const ordered = listing.files.toSorted((a, b) => Number(LIKELY_NAME.test(b)) - Number(LIKELY_NAME.test(a)));
+  const { files, isComplete } = await matchFiles(listing.files, matches, search.limits);
+  return { files, isComplete: isComplete && listing.isComplete };
+}
+
+/** Searches these files by content, those with the likeliest names first. Follows no symbolic link. */
+export async function matchFiles(
+  paths: readonly string[],
+  matches: (text: string, path: string) => boolean,
+  limits: ReadLimits = SEARCH_LIMITS,
+): Promise<FoundFiles> {
+  const { likely = [], other = [] } = Object.groupBy(paths, (path) => (LIKELY_NAME.test(path) ? 'likely' : 'other'));
   const files: string[] = [];
-  let isComplete = listing.isComplete && ordered.length <= limits.files;
+  let isComplete = paths.length <= limits.files;
   let bytesLeft = limits.bytes;
-  for (const path of ordered.slice(0, limits.files)) {
-    const limit = LIKELY_NAME.test(path) ? STATE_LIMITS.bytes : OTHER_FILE_BYTES;
+  for (const [at, path] of [...likely, ...other].slice(0, limits.files).entries()) {
+    if (at % BATCH === BATCH - 1) await setImmediate();
+    const content = contentOf(path, Math.min(bytesLeft, STATE_LIMITS.bytes));
+    if (content === 'unread') isComplete = false;
+    if (typeof content === 'string') continue;
+    bytesLeft -= content.length;
     try {
-      const { size } = await stat(path);
-      if (size > limit) continue;
-      if (size > bytesLeft) {
-        isComplete = false;
-        continue;
-      }
-      bytesLeft -= size;
-      if (matches(decodeLossy(await readLimited(path, limit)), path)) files.push(path);
+      if (matches(decodeLossy(content), path)) files.push(path);
     } catch {
-      // An unrelated file that cannot be read must not stop a rotation.
+      // An unrelated file that cannot be parsed must not stop a rotation.
     }
   }
   return { files: files.sort(), isComplete };
+}
+
+/** Synchronous calls read thousands of small files several times faster. */
+function contentOf(path: string, maxBytes: number): Buffer | 'irrelevant' | 'unread' {
+  try {
+    const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      const facts = fstatSync(file);
+      if (!facts.isFile()) return 'irrelevant';
+      if (facts.size > BINARY_FILE_BYTES && !LIKELY_NAME.test(path) && isBinary(file)) return 'irrelevant';
+      return facts.size > maxBytes ? 'unread' : readFileSync(file);
+    } finally {
+      closeSync(file);
+    }
+  } catch (error) {
+    return NO_FILE.includes((error as NodeJS.ErrnoException).code ?? '') ? 'irrelevant' : 'unread';
+  }
+}
+
+/** Git decides in the same way. */
+function isBinary(file: number): boolean {
+  const start = Buffer.alloc(8_000);
+  return start.subarray(0, readSync(file, start, { position: 0 })).includes(0);
 }
 
 /** Searches like {@link findFiles}, and returns what `read` makes of each file that it recognises. */

@@ -2,7 +2,8 @@ import { parseStateJson, secretsInState } from '../../../pkg/bundle/terraform.ts
 import { fieldAt } from '../../../pkg/yaml/index.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readOrigin } from '../import/origin.ts';
-import { collectFiles, secretsMatcher, withWorkTrees } from './stale-files.ts';
+import { secretsMatcher } from './secrets-matcher.ts';
+import { collectFiles, withWorkTrees } from './stale-files.ts';
 
 /** The addresses of the `talos_machine_secrets` resources whose secrets match. `undefined` if the text is no state. */
 export function resourcesIn(text: string, path: string, matches: (text: string) => boolean): string[] | undefined {

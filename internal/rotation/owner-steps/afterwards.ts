@@ -8,6 +8,7 @@ import { leakedTargets } from '../leaks.ts';
 import { matchesNeither } from '../source/plan.ts';
 import { hasHandoff } from './before-switch.ts';
 import { copyStep } from './copies.ts';
+import { limitedClientSteps } from './limited-clients.ts';
 import { type OwnerStep, workloadSteps } from './step.ts';
 
 /** Where a completed rotation to a source bundle has left the cluster. */
@@ -65,6 +66,7 @@ export function stepsAfterwards(operation: TalosOperation, facts: ClosingFacts):
   return [
     ...accessSteps(operation, facts),
     ...workloadSteps(operation),
+    ...limitedClientSteps(operation),
     ...(leftToPair ? [{ text: leftToPair.join(' ') }] : []),
     ...leftToUser.map((text) => ({ text, topic: 'leak' as const })),
     ...(externalIssuer === undefined ? [] : [republishStep(operation, externalIssuer)]),
@@ -111,20 +113,17 @@ export function removesCopy(unexported: string | undefined): string {
 }
 
 function bundleSteps(source: SourceOutcome | undefined, unexported: string | undefined): OwnerStep[] {
-  const removes = removesCopy(unexported);
-  const exporting = { command: 'cluster bundle-export', needsOnlyStore: true };
-  const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
-  if (source === undefined)
-    return [
-      { text: `Back up the new bundle${removes}`, ...exporting },
-      { text: `Replace every copy of the bundle, and ${regenerate}` },
-    ];
-  const { name, remaining, onlyInStore } = source;
+  const { name, remaining = [], onlyInStore = [] } = source ?? {};
   const only = onlyInStore.length > 0 ? `Only Ichor holds ${onlyInStore.join(', ')}. ` : '';
-  return [
-    remaining.length > 0
-      ? { text: `The cluster ${matchesNeither(name, remaining)}.`, isFinding: true }
-      : { text: `Use ${name} in place of the old bundle, and ${regenerate}` },
-    ...(only || removes ? [{ text: `${only}Export the bundle${removes}`, ...exporting }] : []),
-  ];
+  const backup = {
+    text: `${only}Back up the new bundle${removesCopy(unexported)}`,
+    command: 'cluster bundle-export',
+    needsOnlyStore: true,
+  };
+  if (name !== undefined && remaining.length > 0)
+    return [{ text: `The cluster ${matchesNeither(name, remaining)}.`, isFinding: true }, backup];
+  // The source may be plain or gone, so the bundle to keep is Ichor's, which has the owner's encryption.
+  const has = name === undefined ? '' : `Ichor's bundle now has the secrets of ${name}. `;
+  const text = `${has}Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old secrets.`;
+  return [backup, { text }];
 }

@@ -1,4 +1,10 @@
-import { type CaTarget, sourceName, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type CaTarget,
+  PIPED_SOURCE,
+  sourceName,
+  type Target,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
 import { isIntermediate, keyTypeName } from '../../../pkg/pki/index.ts';
 import { printable } from '../clients/printable.ts';
@@ -61,7 +67,11 @@ export function sourceLines({ name, fingerprint, cas }: SourceFacts): string[] {
 
 /** What to say about a cluster that has only some secrets of a source. */
 export function matchesNeither(source: string, remaining: readonly Target[]): string {
-  return `matches neither its old bundle nor ${source} yet. Apply configs from neither until you have also rotated ${remaining.join(', ')} to it`;
+  const rest = remaining.join(', ');
+  const ifGone = source.startsWith(PIPED_SOURCE)
+    ? `. That applies only if you keep that bundle. Otherwise generate configs from Ichor's bundle, and rotate ${rest} to any new secrets`
+    : '';
+  return `matches neither its old bundle nor ${source} yet. Apply configs from neither until you have also rotated ${rest} to it${ifGone}`;
 }
 
 /** What the user must know before rotating to this source. `workloads` are those that mount kube-root-ca.crt. */

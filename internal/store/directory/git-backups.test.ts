@@ -16,7 +16,7 @@ async function runsFor(count: number): Promise<number> {
   const trace = join(folder.path, 'trace');
   vi.stubEnv('GIT_TRACE', trace);
 
-  expect(await guardBackups(folder.path, [])).toEqual({ tracked: [], unignored: [] });
+  expect(await guardBackups(folder.path, [])).toEqual({ tracked: [], unignored: [], unknown: [] });
   vi.unstubAllEnvs();
   return readFileSync(trace, 'utf8').split('built-in: git').length - 1;
 }

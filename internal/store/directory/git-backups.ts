@@ -1,17 +1,17 @@
 import { existsSync, globSync } from 'node:fs';
 import { basename, dirname, join, matchesGlob } from 'node:path';
-import { trackedBelow, visibleToGit } from '../../../pkg/files/index.ts';
+import { stageableByGit, trackedBelow } from '../../../pkg/files/index.ts';
 import { BACKUP_PATTERNS, keepOutOfGit } from './git-guard.ts';
 
 /**
  * Adds the ignore rules that earlier releases left out, for the etcd backups in the subfolders of `directory` and for
  * the `listed` ones, which may be anywhere. Returns the paths of those that git tracks, and untracks none. `unignored`
- * has the others that git could still stage, as in a read-only folder.
+ * has the others that git could still stage, as in a read-only folder. For the `unknown` ones, git has failed.
  */
 export async function guardBackups(
   directory: string,
   listed: readonly string[],
-): Promise<{ readonly tracked: readonly string[]; readonly unignored: readonly string[] }> {
+): Promise<Readonly<Record<'tracked' | 'unignored' | 'unknown', readonly string[]>>> {
   const patterns = BACKUP_PATTERNS.map((pattern) => `{.,*}/${pattern}`);
   const nearby = globSync(patterns, { cwd: directory });
   // With a controller, other users can write the list, so a path counts only if a backup is there.
@@ -26,10 +26,13 @@ export async function guardBackups(
     if (Array.isArray(names)) for (const name of names) tracked.add(join(folder, name));
   }
   const unignored = new Set<string>();
+  const unknown = new Set<string>();
   const untracked = paths.filter((each) => !tracked.has(each));
   for (const [folder, files] of Map.groupBy(untracked, (path) => dirname(path))) {
     const names = files.map((path) => basename(path));
-    for (const name of await visibleToGit(folder, names).catch(() => [])) unignored.add(join(folder, name));
+    const visible = await stageableByGit(folder, names).catch(() => []);
+    if ('gitError' in visible) for (const path of files) unknown.add(path);
+    else for (const name of visible) unignored.add(join(folder, name));
   }
-  return { tracked: [...tracked], unignored: [...unignored] };
+  return { tracked: [...tracked], unignored: [...unignored], unknown: [...unknown] };
 }

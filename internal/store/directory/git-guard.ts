@@ -17,6 +17,7 @@ import {
   makeFolder,
   ownIgnorePatterns,
   settleOwnIgnoreFile,
+  stageableByGit,
   stopExcludingFromGit,
   trackingOf,
   visibleToGit,
@@ -221,7 +222,11 @@ export async function reviewGitRules(directory: string, bundle: Bundle): Promise
 
 /** Git may have removed a `.gitignore` that it could see. A tracked bundle is left to the plan, as with git-crypt. */
 async function exposedBundleNotes(directory: string, { bundleName }: Bundle): Promise<string[]> {
-  const visible = await visibleToGit(directory, [bundleName]);
+  const visible = await stageableByGit(directory, [bundleName]);
+  if ('gitError' in visible)
+    return [
+      `git may not ignore the private keys in ${join(directory, bundleName)}, and failed when asked ("${visible.gitError}")`,
+    ];
   if (visible.length === 0 || (await trackingOf(join(directory, bundleName))) === true) return [];
   return [
     `git does not ignore the private keys in ${join(directory, bundleName)}. Add it, your talosconfig and your kubeconfig to .git/info/exclude`,

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { sopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
+import { BundleError, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
+import { type SopsGaps, sopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
 import { hasIgnoreRule, readLimited, storedByGit, trackingOf } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { StoreError } from '../error.ts';
@@ -23,7 +23,7 @@ export function keysIn(bytes: Uint8Array): string[] {
 }
 
 /** Whether one of the keys can be read in this content, even if its lines were folded. */
-export function showsKey(bytes: Uint8Array, keys: readonly string[]): boolean {
+function showsKey(bytes: Uint8Array, keys: readonly string[]): boolean {
   const text = decodeLossy(bytes).replaceAll(/\s/g, '');
   return keys.some((key) => text.includes(key));
 }
@@ -51,7 +51,17 @@ async function ifTrackedInPlain(given: string): Promise<TrackedFile | undefined>
   // A file without a key does not show what a filter does with one.
   const sample = hasKey ? bytes : Buffer.from(`key: ${randomBytes(32).toString('base64')}\n`);
   if (!(await wouldShow(path, sample, keysIn(sample)))) return undefined;
-  return { ...tracked, path: given, gaps: sopsGaps(decodeLossy(bytes), keysIn(bytes), path) };
+  return { ...tracked, path: given, gaps: gapsIn(decodeLossy(bytes), path) };
+}
+
+/** The keys that a SOPS file leaves unencrypted; `undefined` for any other content. */
+export function gapsIn(text: string, path: string): SopsGaps | undefined {
+  try {
+    return sopsGaps(text, keysIn(Buffer.from(text)), path);
+  } catch (error) {
+    if (error instanceof BundleError) return undefined;
+    throw error;
+  }
 }
 
 /** The file, if this write would give it a key that it lacks, and git would store that key unencrypted. */
@@ -99,7 +109,7 @@ function refusal(files: readonly TrackedFile[]): StoreError {
 }
 
 /** While git cannot tell, a file that exists counts as tracked. */
-export async function ifTracked(path: string): Promise<TrackedFile | undefined> {
+async function ifTracked(path: string): Promise<TrackedFile | undefined> {
   const tracking = await trackingOf(path);
   if (typeof tracking === 'boolean') return tracking ? { path, hasIgnoreRule: await hasIgnoreRule(path) } : undefined;
   return existsSync(path) ? { path, ...tracking } : undefined;

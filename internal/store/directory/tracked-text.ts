@@ -1,4 +1,4 @@
-import { basename, dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { SopsGaps } from '../../../pkg/bundle/sops/coverage.ts';
 import { gitPattern, shellQuote } from '../../../pkg/files/index.ts';
 
@@ -9,6 +9,8 @@ export interface TrackedFile {
   readonly gitError?: string;
   /** Whether git would ignore the file once it is untracked. */
   readonly hasIgnoreRule?: boolean;
+  /** The nearest folder above it that exists. Default: its own. */
+  readonly folder?: string;
   /** Set for a SOPS file. */
   readonly gaps?: SopsGaps | undefined;
 }
@@ -21,13 +23,18 @@ export function trackedProblem(files: readonly TrackedFile[], nameOf: (path: str
   const partly = files.flatMap(({ path, gitError, gaps }) => {
     if (gaps === undefined) return [];
     const file = gitError === undefined ? `git tracks ${nameOf(path)}, whose` : `in ${nameOf(path)}, the`;
-    return `${file} SOPS rule (${gaps.rule}) leaves ${gaps.fields.join(', ')} unencrypted`;
+    return `${file} ${gapsClause(gaps)}`;
   });
   return [
     ...(plain.length > 0 ? [`git tracks ${names(plain)} in plain text`] : []),
     ...(failed.length > 0 ? [`git may track ${names(failed)}, and failed when asked ("${failed[0]?.gitError}")`] : []),
     ...partly,
   ].join(', and ');
+}
+
+/** Says what a SOPS file leaves unencrypted. It follows a word such as "its". */
+export function gapsClause({ rule, fields }: SopsGaps): string {
+  return `SOPS rule (${rule}) leaves ${fields.join(', ')} unencrypted`;
 }
 
 /** The way out if git has failed for one of these files. */
@@ -51,15 +58,26 @@ export function untrackAdvice(files: readonly TrackedFile[], then: string, bundl
 
 /** Without an ignore rule, `git add -A` would undo the removal. One in the file's own folder overrides every other. */
 export function untrackCommand(files: readonly TrackedFile[]): string {
-  return [...Map.groupBy(files, ({ path }) => dirname(path))]
-    .map(([folder, each]) => {
-      const names = each.map(({ path }) => shellQuote(basename(path)));
+  return [...byFolder(files)]
+    .flatMap(([folder, each]) => {
+      const names = each.map(({ path }) => shellQuote(relative(folder, path)));
+      const unruled = each.filter(({ hasIgnoreRule }) => !hasIgnoreRule);
       const removal = `git -C ${shellQuote(folder)} rm --cached -- ${names.join(' ')}`;
-      const rules = each.flatMap(({ path, hasIgnoreRule }) =>
-        hasIgnoreRule ? [] : shellQuote(`/${gitPattern(basename(path))}`),
-      );
-      if (rules.length === 0) return removal;
-      return `${removal} && printf '\\n%s\\n' ${rules.join(' ')} >> ${shellQuote(join(folder, '.gitignore'))}`;
+      return unruled.length === 0 ? removal : [removal, ignoreCommand(unruled)];
     })
     .join(' && ');
+}
+
+/** Adds each file to the end of its folder's `.gitignore`. */
+export function ignoreCommand(files: readonly TrackedFile[]): string {
+  return [...byFolder(files)]
+    .map(([folder, each]) => {
+      const rules = each.map(({ path }) => shellQuote(`/${gitPattern(relative(folder, path))}`));
+      return `printf '\\n%s\\n' ${rules.join(' ')} >> ${shellQuote(join(folder, '.gitignore'))}`;
+    })
+    .join(' && ');
+}
+
+function byFolder(files: readonly TrackedFile[]): Map<string, TrackedFile[]> {
+  return Map.groupBy(files, ({ path, folder }) => folder ?? dirname(path));
 }

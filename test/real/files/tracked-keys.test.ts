@@ -1,37 +1,11 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { CHECK, exited, failedChecksOf } from '../../simulation/sample/cli-cluster.ts';
-import { anOwnersDirectory } from '../../simulation/sample/owners-directory.ts';
 import { describeReal } from '../../support/real.ts';
-import { output } from '../../support/run.ts';
-import { aSopsUser } from '../../support/sops.ts';
+import { aRepository, cureIn, filtered, owner, SEAL } from './repository.ts';
 
-const owner = await aSopsUser();
 const RESPONSE = 'cluster rotate --only talos-token --compromised --settle 1s';
-const SEAL = `sops encrypt -i --age ${owner.recipient}`;
 const PASSED = { exposed: [], others: [] };
-const NEW_TOKEN = 'abcdef.0123456789abcdef';
-
-/** A simulated cluster whose directory is a repository, with a bundle to rotate to in `next.yaml`. */
-async function aRepository(tracked: string, before = 'true') {
-  const env: Record<string, string> = { ...owner.env };
-  const cluster = await anOwnersDirectory({ openStore: openEmbeddedStore, env });
-  const sh = (line: string) => output('sh', ['-ec', line], { cwd: cluster.path, env: owner.env });
-  const bundle = readFileSync(cluster.at('secrets.yaml'), 'utf8');
-  writeFileSync(cluster.at('next.yaml'), bundle.replace(/ token: .*/, ` token: ${NEW_TOKEN}`));
-  const track = (names: string) =>
-    sh(`git add -f ${names}; git -c user.name=t -c user.email=t@example.com commit -qm a`);
-  await sh(`git init -q; ${before}`);
-  await track(tracked);
-  Object.assign(env, { TALOSCONFIG: cluster.at('my-talos'), KUBECONFIG: cluster.at('my-kube') });
-  return { ...cluster, sh, track };
-}
-
-const filtered = (name: string, command = `age -r ${owner.recipient}`) =>
-  `echo '*.yaml filter=${name}' >.gitattributes; git config filter.${name}.clean '${command}'`;
-const cureIn = (text: string) =>
-  `${/Run: (git .*)/.exec(text)?.[1]}; git -c user.name=t -c user.email=t@example.com commit -qm b`;
 
 describeReal('a leak response in a git repository', { programs: ['git', 'sops', 'age'] }, () => {
   it('records the leak, and starts only after its command has untracked the plain files', async () => {
@@ -201,16 +175,6 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
 
     exited(refused, 'refused');
     expect(refused.stderr).toContain('Encrypt the bundle');
-  });
-
-  it('only warns of a tracked source', async () => {
-    const { ok } = await aRepository('next.yaml');
-
-    const { plan } = JSON.parse(await ok('cluster rotate --to next.yaml --dry-run -o json'));
-
-    expect(plan.warnings.filter((each) => each.startsWith('Git tracks'))).toEqual([
-      expect.stringContaining('next.yaml'),
-    ]);
   });
 
   it.each([

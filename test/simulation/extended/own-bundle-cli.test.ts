@@ -50,7 +50,8 @@ describe('ichor cluster rotate --to', () => {
 
     expect(differingTargets(await cluster.held(), NEXT)).toEqual([]);
     expect(summary).toMatch(/Only Ichor holds retired-backup-keys.yaml, retired-keys.yaml/);
-    expect(summary).not.toMatch(/Back up the new bundle|neither|- .*\/next\.yaml/);
+    expect(summary).toMatch(/next\.yaml has the new keys in plain text/);
+    expect(summary).not.toMatch(/Use next\.yaml|neither|Now stale.*next\.yaml/);
     expect(exited(await cluster.ichor('cluster status --check --expiry-days 0'))).not.toContain('neither');
     expect(cluster.files().filter((name) => /source-|partial/.test(name))).toEqual([]);
     expect(cluster.read('next.yaml')).toBe(bundleText(NEXT));
