@@ -133,6 +133,7 @@ export const TalosClusterStatus = z.object({
         nodes: z.array(z.string()).optional().describe('The node that it is about. A leak names none.'),
         detail: z.string().optional().describe('The error that Ichor got.'),
         causedBy: z.enum(FINDING_KINDS).optional().describe('The kind of the finding that explains this one.'),
+        targets: z.array(z.enum(TARGETS)).optional().describe('The secrets that it is about.'),
         operation: z.string().optional().describe('The TalosOperation that it is about.'),
       }),
     )

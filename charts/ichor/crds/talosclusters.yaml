@@ -386,6 +386,21 @@ spec:
                           - NotReady
                           - WorkloadFailing
                           - Unreadable
+                      targets:
+                        description: The secrets that it is about.
+                        type: array
+                        items:
+                          type: string
+                          enum:
+                            - talos
+                            - kubernetes
+                            - etcd
+                            - kubernetes-aggregator
+                            - etcd-encryption
+                            - service-account
+                            - talos-token
+                            - bootstrap-token
+                            - cluster-identity
                       operation:
                         description: The TalosOperation that it is about.
                         type: string

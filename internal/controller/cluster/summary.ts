@@ -87,7 +87,7 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
     interruptedRotations: stranded.length > 0 ? [...stranded] : undefined,
     secretEncryption: { ...encryption, history },
     findings: [...Map.groupBy(findings, ({ kind }) => kind).values()].flatMap((group) =>
-      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ targets: _targets, nodes, ...finding }) => ({
+      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ nodes, ...finding }) => ({
         ...finding,
         // A leak can concern every node, and any other finding only one.
         ...(nodes && finding.kind !== 'Exposed' && { nodes }),
