@@ -1,8 +1,14 @@
+import { create } from '@bufbuild/protobuf';
 import { expect, it, vi } from 'vitest';
+import { CreateOperationRequestSchema as input } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { answerResent } from './resent.ts';
 
-function aRequest(headers: object = {}, name = 'CreateOperation') {
-  return { method: { name }, header: new Headers({ Authorization: 'Bearer a', 'Ichor-Request': '1', ...headers }) };
+function aRequest(headers: object = {}, name = 'CreateOperation', cluster = 'prod') {
+  return {
+    method: { name, input },
+    message: create(input, { cluster }),
+    header: new Headers({ Authorization: 'Bearer a', 'Ichor-Request': '1', ...headers }),
+  };
 }
 
 it('gives a resent change the response to the original', async () => {
@@ -20,6 +26,7 @@ it('runs the copy if the original has failed', async () => {
 
 it.each([
   ['another request', aRequest(), aRequest({ 'Ichor-Request': '2' })],
+  ['another body under the same ID', aRequest(), aRequest({}, 'CreateOperation', 'staging')],
   ['another user', aRequest(), aRequest({ Authorization: 'Bearer b' })],
   ['a download of credentials', aRequest({}, 'GetCredentials'), aRequest({}, 'GetCredentials')],
 ])('repeats no response for %s', async (_, first, second) => {
