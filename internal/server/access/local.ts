@@ -17,6 +17,12 @@ export function createLocalAccess(user: string): Access & { readonly token: stri
           Code.Unauthenticated,
         );
       }
+      if (given.length > token.length) {
+        throw new ConnectError(
+          'The link or token is too long. Copy only the link that ichor ui printed, with nothing after it.',
+          Code.Unauthenticated,
+        );
+      }
       if (!timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', token, 'buffer'))) {
         throw new ConnectError(
           'The token changes each time ichor ui starts. Open the link that it printed.',
