@@ -25,6 +25,7 @@ import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { isOwnersTurn } from './owners-turn.ts';
+import { askToSwitch } from './switch-prompt.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext extends Suggesting {
@@ -147,7 +148,12 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
     ? handOffLines(context, cluster, await readHandOff(store, operation), isUnattended ? 'switched' : 'offered')
     : [];
   if (!isUnattended) for (const line of outstanding) say(line);
-  if (!(await wantsToSwitch(context, name))) {
+  const answer = await wantsToSwitch(context, name);
+  if (typeof answer === 'object') {
+    say(answer.settled);
+    return false;
+  }
+  if (!answer) {
     say(`To complete the hand-off, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
     return !context.follow;
   }
@@ -159,13 +165,14 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
 }
 
 async function wantsToSwitch(
-  { environment: { ask }, cluster, view, follow, yes }: RunContext,
+  { environment: { ask, after }, cluster, view, follow, yes }: RunContext,
   name: string,
-): Promise<boolean> {
+): ReturnType<typeof askToSwitch> {
   if (yes) return follow;
   if (ask === undefined) return false;
   const operation = await findOperation(cluster.store, name);
-  return ask.confirm(`${await clusterHeading(cluster, view)}: ${switchQuestion(operation)}`);
+  const question = `${await clusterHeading(cluster, view)}: ${switchQuestion(operation)}`;
+  return askToSwitch({ ask, after, store: cluster.store, question }, operation);
 }
 
 /**
