@@ -1,4 +1,10 @@
-import { HANDOFF_ANNOTATION, handoffToken, isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  HANDOFF_ANNOTATION,
+  handoffToken,
+  isAtLeast,
+  resumeArgs,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { type RunOutcome, unreleasedText } from '../../operations/run.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
 import { isBlocked } from '../../rotation/queue.ts';
@@ -15,7 +21,7 @@ export function detachedText(invocation: Suggesting, cluster: OpenedTarget, outc
   if (operation && needsAcknowledgement(operation))
     return `Detached. The controller stops at the hand-off. To complete it, ${run('cluster credentials --acknowledge')}`;
   if (operation?.spec.keyRotation?.awaitApproval && isBeforeSwitch(operation))
-    return `Detached. The controller stops before it uses the new keys. To approve them, ${run('operation resume --approve')}`;
+    return `Detached. The controller stops before it uses the new keys. To approve them, ${run(`${resumeArgs(operation.spec).join(' ')} --approve`)}`;
   return `Detached. The controller continues. To check on it, run: ${storeCommandFor(invocation, cluster, 'operation get')}`;
 }
 
