@@ -1,6 +1,5 @@
-import { withProxyAdvice } from '../../pkg/net/proxy-advice.ts';
-import { isClockError, isValidityError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { OperationError } from '../operations/error.ts';
+import { connectionAdvice } from '../operations/error-advice.ts';
 import type { ExitName } from './exit-codes.ts';
 
 /**
@@ -60,10 +59,7 @@ export function explainError(error: unknown): Explained {
     return { exit: 'usage', message: error.message, advice: 'Check --recipient. Nothing was written.' };
   }
   const exit = EXIT_OF[error.name];
-  if (exit !== undefined) {
-    const advice = withProxyAdvice(adviceAbout(error) ?? '', error.message).trim();
-    return { exit, message: error.message, advice: advice || undefined };
-  }
+  if (exit !== undefined) return { exit, message: error.message, advice: adviceAbout(error) };
   return { exit: 'internal', message: `${error.name}: ${error.message}`, advice: error.stack };
 }
 
@@ -97,27 +93,5 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   if (name === 'BundleError' && kind === 'identity') return 'Pass the age identity with --identity FILE.';
   if (name === 'BundleError' && kind === 'passphrase')
     return 'Run in a terminal to be prompted, or set ICHOR_PASSPHRASE.';
-  if (name === 'KubeError' && kind === 'untrusted-server')
-    return "These credentials do not trust the API server's CA. For a management cluster, check the kubeconfig. For an imported one, ichor cluster status gives the next step.";
-  if (name !== 'TalosError') return undefined;
-  if (isClockError(error))
-    return 'Check the time on this host first, then on the node. Fix the wrong clock and try again.';
-  if (isValidityError(error)) {
-    return 'A certificate has expired or is not valid yet. Compare the clock of this host with talosctl -n ADDRESS time. If it is right, renew the credentials with: ichor cluster credentials';
-  }
-  if (isWrongNameError(error))
-    return 'The CA matches this node. Change the endpoint in the talosconfig, or the names in the certificate.';
-  if ('endpointAdvice' in error)
-    return `Check that the control planes are running, and that this host can reach their TCP port 50000. ${error.endpointAdvice}`;
-  if (kind === 'unreachable') {
-    return 'Check the endpoints in the talosconfig, that the node is running, and that this host can reach its TCP port 50000.';
-  }
-  if (kind === 'permission') return 'Use a talosconfig with the os:admin role.';
-  if (kind === 'untrusted-server') {
-    return "These credentials do not trust the node's CA. They are out of date or for another cluster. If the cluster is imported, ichor cluster status gives the next step.";
-  }
-  if (kind === 'untrusted-client') {
-    return 'The node rejected the client certificate. It has expired or predates a rotation. Unless ichor cluster status finds the bundle out of date, renew it with: ichor cluster credentials';
-  }
-  return undefined;
+  return connectionAdvice(error);
 }

@@ -1,5 +1,8 @@
+import { type TalosOperation, type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
-import { knownLeaks } from '../engine/leaks/exposure.ts';
+import { knownLeaks, leakedInBundle } from '../engine/leaks/exposure.ts';
+import { leakedTargets } from '../rotation/leaks.ts';
+import { isLeakResponse } from '../rotation/queue.ts';
 import { keyGuard } from '../store/directory/tracked-keys.ts';
 import type { KeyGuard } from '../store/files/atomic-file.ts';
 import { hasHadLeak } from '../store/leaked-secrets.ts';
@@ -18,4 +21,12 @@ export function hasLeakOnRecord({ store, view, clock }: ClusterContext): Promise
 /** The guard for the renewal of this cluster's credentials. */
 export function guardAfterLeak(cluster: ClusterContext): KeyGuard {
   return keyGuard(() => hasLeakOnRecord(cluster));
+}
+
+/** The leaked secrets in the bundle that a leak response does not replace. An unreadable store clears none of them. */
+export async function leakedOutside(store: ClusterContext['store'], operation: TalosOperation): Promise<Target[]> {
+  if (!isLeakResponse(operation)) return [];
+  const targets = targetsOfOperation(operation);
+  const leaked = await leakedInBundle(store).catch(() => leakedTargets(targets));
+  return leaked.filter((target) => !targets.includes(target));
 }

@@ -7,10 +7,12 @@ import {
   failingWorkloads,
   handoffToken,
   inBrowser,
+  isBeingAborted,
   isCaTarget,
   KEY_TARGETS,
   operationAbandonable,
   REQUESTED_BY_ANNOTATION,
+  type Remedy,
   type TalosOperation,
   targetsOfOperation,
 } from '../../api/v1alpha1/index.ts';
@@ -26,6 +28,7 @@ import type {
   PolicyOverview,
   Selection,
 } from '../operations/fleet/fleet.ts';
+import { leakedOutside } from '../operations/leak-on-record.ts';
 import { powerOnFor } from '../operations/recovery/down-nodes.ts';
 import { operationStanding, type Standing, type Stop } from '../operations/status/progress.ts';
 import { stageProgressOf } from '../operations/status/progress-table.ts';
@@ -123,8 +126,9 @@ export function operationMessage(
   const rewrite = status.keyRotation?.rewrite;
   const { isNodeDown = false, ...standing } = standingWith(operation, stop, nodes ?? []);
   const page = { namespace, selection };
+  const isLocked = store?.directory !== undefined && stop === undefined;
   const remedies = standing.remedies.map((remedy) => ({
-    description: pageText(remedy.description, page),
+    description: pageText(remedy.description, page) + (isLocked && takesLock(remedy) ? RELEASE_LOCK : ''),
     commands: commandsFor(metadata.name, remedy),
   }));
   const commandText: CommandText = (_, remedy) => (remedy && commandsFor(metadata.name, remedy)[0]) ?? '';
@@ -147,6 +151,7 @@ export function operationMessage(
       isNodeDown ||
       (['Running', 'Abandoning'].includes(standing.state) && hasCause(status)) ||
       (standing.state === 'ActionRequired' && stop === undefined && downAtHandOff(status) !== undefined),
+    aborting: isBeingAborted(operation),
     handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
     handoffComplete: isHandOffComplete(operation),
     credentialsUnsaved: reportsNoWayBack(status),
@@ -185,6 +190,13 @@ export function operationMessage(
       })),
     }),
   });
+}
+
+const RELEASE_LOCK = ' First press Ctrl-C in the ichor process that runs this operation, because it holds the lock.';
+
+/** Whether a remedy's command runs the operation itself. */
+function takesLock({ args: [group, command = ''] = [] }: Remedy): boolean {
+  return group === 'cluster' && command.startsWith('rotate');
 }
 
 /** The standing of an operation, with the advice for a node that is down if the operation has none for it yet. */
@@ -248,6 +260,7 @@ export async function detailedMessage(
   return {
     ...operationMessage(cluster, deletedPolicy ? withoutPolicy(operation, deletedPolicy) : operation, stop, nodes),
     ...related,
+    leakedOutside: await leakedOutside(cluster.store, operation),
     replaces: await replacedOperation(cluster, operation),
     stepsBeforeSwitch: steps.map((step) => stepMessage(step, cluster)),
     result: await resultOf(cluster, operation),

@@ -40,7 +40,7 @@ export async function startServer(options: ServerOptions): Promise<Listener> {
     contextValues: (request) =>
       createContextValues().set(AUTHENTICATE, accepted.get(request) ?? AUTHENTICATE.defaultValue),
     requestGate: async (context) => void (await identify(context)),
-    interceptors: [translateErrors(log, options.fleet.kind === 'kubernetes'), answerResent()],
+    interceptors: [translateErrors(log, options.fleet), answerResent()],
     readMaxBytes: MAX_BODY_BYTES,
     // Reject unknown fields, so that a misspelled `caTargets` does not start a rotation of the default targets.
     jsonOptions: { ignoreUnknownFields: false },

@@ -3,6 +3,7 @@ import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
+import { leakedOutside } from '../../operations/leak-on-record.ts';
 import { findOperation, isUnderWay, resumeCommand } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { abortWarning } from '../../rotation/owner-steps/aborted-hand-off.ts';
@@ -50,6 +51,11 @@ async function deleteFrom(invocation: Invocation, cluster: OpenedTarget): Promis
     : `Delete the completed operation ${name}?`;
   const warning = abortWarning(operation, store.directory);
   if (warning !== undefined) output.say(warning);
+  const leaked = isUnderWay(operation) ? await leakedOutside(store, operation) : [];
+  if (leaked.length > 0)
+    output.say(
+      `The leak stays on record after the abort, also for the secrets that were not selected: ${leaked.join(', ')}.`,
+    );
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
   if ((await requestDeletion(asking, name)) === 'deleted') {
     const how = isUnstarted ? 'was aborted before it had changed anything' : 'deleted';

@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
-import { redactKeys } from '../../../pkg/pki/index.ts';
+import { redactKeysButNames } from '../../../pkg/pki/index.ts';
 import type { Ports } from '../../engine/index.ts';
 import { createProcesses, type EmbeddedStore } from '../../store/index.ts';
 import { createClusterView } from '../cluster-view.ts';
@@ -10,6 +10,7 @@ import { finishCredentials, settleLeftovers } from '../handoff/finish.ts';
 import { findOperation, isStoppedBeforeStart, openResponse, operationUnderWay } from '../operations.ts';
 import { makeWay, runInTurn } from '../recovery/escalate.ts';
 import { type DriveOptions, driveOperation } from '../run.ts';
+import { suspendedRunner } from '../status/suspended.ts';
 import type { FleetCluster } from './fleet.ts';
 
 export interface DirectoryOptions extends Omit<DriveOptions, 'ports' | 'onLook'> {
@@ -41,7 +42,7 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
   }
 
   function onFailure(error: unknown): void {
-    failure = redactKeys(messageOf(error));
+    failure = redactKeysButNames(messageOf(error), store.directory);
     log.warn('the rotation stopped', { error: failure });
   }
 
@@ -96,6 +97,8 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
       if (!(await isAttended()) && running === undefined) await launch(async () => name, String);
     },
     async stop() {
+      const suspended = running === undefined ? await suspendedRunner(store) : undefined;
+      if (suspended !== undefined) return { ...suspended, isSuspended: true };
       if (await isAttended()) return undefined;
       return {
         message: failure ?? 'No process is running this operation.',
@@ -109,11 +112,14 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
 async function runToEnd(options: DirectoryOptions, name: string): Promise<void> {
   const { ports, files, signal, log } = options;
   using view = createClusterView(ports);
-  const run = (each: string): ReturnType<typeof driveOperation> => driveOperation(options, each);
+  // The command that approves the new keys needs the lock, and runs the rest.
+  const onLook: DriveOptions['onLook'] = ({ decision }) =>
+    decision.kind === 'wait' && decision.reason === 'WaitingApproval';
+  const run = (each: string): ReturnType<typeof driveOperation> => driveOperation({ ...options, onLook }, each);
   const settle = async (): Promise<void> =>
     void (await settleLeftovers({ store: ports.store, files }, ports.clock.now()));
   const { end } = await runInTurn({ ...ports, view }, await findOperation(ports.store, name), run, settle);
-  if (end === 'detached') return;
+  if (end === 'detached' || end === 'stopped') return;
   await settle();
   const response = await openResponse(ports.store);
   if (response?.status.phase === 'Pending') return runToEnd(options, response.metadata.name);

@@ -145,6 +145,7 @@ export function createDirectoryFleet(
   latestSurvey(0);
   return {
     kind: 'directory',
+    directory: store.directory,
     list: async (namespace) => (namespace === '' ? [await overview()] : []),
     policies: async () => [],
     async open(ref) {

@@ -1,4 +1,4 @@
-import type { Finding, Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type Finding, isBeingAborted, type Remedy, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type {
   OperationResource,
   PolicyClusterStatus,
@@ -21,6 +21,8 @@ export interface ClusterRef {
 /** The clusters that one long-running process serves: one directory, or those registered with the controller. */
 export interface Fleet {
   readonly kind: 'directory' | 'kubernetes';
+  /** The path of the cluster directory, if that is what it serves. */
+  readonly directory?: string;
   /** Set if the fleet covers only this namespace. */
   readonly namespace?: string | undefined;
   /** Lists the clusters in a namespace, or in all namespaces if it is the empty string. */
@@ -93,7 +95,13 @@ export interface ClusterOverview {
   /** The policies that select this cluster and do not rotate all that they list on it. */
   readonly policyProblems: readonly { readonly name: string; readonly reason: string; readonly message: string }[];
   readonly activeOperation:
-    | { readonly name: string; readonly stage: string; readonly state: OperationState }
+    | {
+        readonly name: string;
+        readonly stage: string;
+        readonly state: OperationState;
+        readonly reason: string;
+        readonly aborting: boolean;
+      }
     | undefined;
 }
 
@@ -148,7 +156,10 @@ export function activeOperationOf(
 ): ClusterOverview['activeOperation'] {
   const open = operations
     .filter(isUnderWay)
-    .map((each) => ({ name: each.metadata.name, stage: each.status.stage, state: operationStanding(each, stop).state }))
+    .map((each) => {
+      const { state, reason } = operationStanding(each, stop);
+      return { name: each.metadata.name, stage: each.status.stage, state, reason, aborting: isBeingAborted(each) };
+    })
     .filter(({ state }) => state !== 'Refused');
   return open.find(({ stage }) => stage !== 'Pending') ?? open.find(({ state }) => state !== 'Queued') ?? open[0];
 }

@@ -58,6 +58,7 @@ import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
 import { dependentsOf, type PodsToRestart } from './in-cluster.ts';
 import { leakNote } from './leak-note.ts';
 import { measuredDurations } from './measured.ts';
+import { checkListed } from './outage.ts';
 import { policyNotes } from './policy-notes.ts';
 import { reachabilityNotes } from './reachability.ts';
 import { blockerOfStart } from './rehearse.ts';
@@ -312,9 +313,8 @@ async function findingsFor(
 }
 
 async function observeForPlan(facts: Facts, request: RotationRequest): Promise<Observation> {
-  // Fail with the cause if no control plane responds.
-  await facts.view.controlPlanes();
   const operation = draftOperation(specOf(request), facts.clock.now());
+  await checkListed(facts.view, operation);
   const observation = await observeStart(facts, { operation, source: request.source });
   return request.command === 'rotate-ca' ? withRecordedTargets(facts, observation, request) : observation;
 }

@@ -1,4 +1,4 @@
-import { FINDING_KINDS, type Finding, type Target } from '../../../api/v1alpha1/index.ts';
+import { FINDING_KINDS, type Finding, isBeingAborted, type Target } from '../../../api/v1alpha1/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
@@ -37,8 +37,9 @@ function storeFindings({ underWay, stranded, lost, partial }: Stored): Finding[]
   if (underWay !== undefined) {
     const { state, message } = operationStanding(underWay);
     const operation = underWay.metadata.name;
+    const what = `${isBeingAborted(underWay) ? 'the abort of ' : ''}operation ${operation}`;
     return state === 'Blocked' || state === 'Refused'
-      ? [{ kind: 'Blocked', message: `operation ${operation} is ${state.toLowerCase()}: ${message}`, operation }]
+      ? [{ kind: 'Blocked', message: `${what} is ${state.toLowerCase()}: ${message}`, operation }]
       : [];
   }
   const unfinished = (message: string, targets: readonly Target[]): Finding[] => [

@@ -18,6 +18,7 @@ import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { isUnderWay, operationUnderWay } from '../operations.ts';
 import { operationStanding } from './progress.ts';
+import { suspendedRunner } from './suspended.ts';
 import { readUnusedFiles } from './unused-files.ts';
 
 /** The findings and advice for operations that were refused at their start, or that no process is running. */
@@ -43,6 +44,16 @@ export async function readIdleOperations(
   if (lost && cluster.store.directory !== undefined) {
     const finding = { kind: 'Unfinished', message: lost.message, operation: underWay.metadata.name } as const;
     return { findings: [...findings, finding], step: lost.first[0].advice, isFirst: true };
+  }
+  const suspended = underWay && (await suspendedRunner(cluster.store));
+  if (underWay && suspended) {
+    const { name: operation } = underWay.metadata;
+    const message = `operation ${operation} is unfinished in ${underWay.status.stage}, and ${suspended.message}`;
+    return {
+      findings: [...findings, { kind: 'Unfinished', message, operation }],
+      step: fix(suspended.advice),
+      isFirst: true,
+    };
   }
   // Add a finding only if no process is running the operation. A blocked one already has a more detailed finding.
   if (

@@ -21,6 +21,8 @@ export interface Stop {
    * The operation that is past its point of no return according to the nodes. Its status lags until a process runs it.
    */
   readonly pastReturn?: string | undefined;
+  /** Whether a suspended process holds the lock, so that no other can run the operation. */
+  readonly isSuspended?: boolean;
 }
 
 export interface Standing extends Pick<Stop, 'message' | 'advice'> {
@@ -48,8 +50,10 @@ export function operationStanding(operation: TalosOperation, stop?: Stop, nodes:
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
   if (status.phase === 'Pending' && isRefused(operation)) return { ...stored, state: 'Refused' };
   if (status.phase === 'Pending' && remedies.length > 0) return { ...stored, state: 'Queued' };
+  if (stop?.isSuspended)
+    return { message: stop.message, advice: stop.advice, state: 'Stopped', reason: 'Suspended', remedies: [] };
   if (spec.paused && !isAbandoning) return { ...whilePaused(operation, stored), state: 'Paused' };
-  if (stop !== undefined) return whileStopped(operation, stop);
+  if (stop !== undefined && !awaitsApproval(operation, stop)) return whileStopped(operation, stop);
   if (reason === 'ForeignOperation' && subjectOf(status).admittedBehind !== undefined && status.phase === 'Pending')
     return { ...stored, advice: '', state: 'Queued' };
   if (isAbandoning && status.observedGeneration < metadata.generation) return UNSEEN_ABORT;
@@ -82,6 +86,13 @@ function whilePaused(operation: TalosOperation, stored: Words): Words {
   if (isBlocked(operation)) return { ...stored, reason: paused.reason, message: `paused; ${message}` };
   const { etcdRebooting: node } = caRotation;
   return node === undefined ? paused : { ...paused, message: `paused; the reboot of ${node} is not over: ${message}` };
+}
+
+/** An approval needs no process, because its command starts one. */
+function awaitsApproval(operation: TalosOperation, { pastReturn }: Stop): boolean {
+  const { metadata, status } = operation;
+  const isCurrent = metadata.deletionTimestamp === undefined && pastReturn !== metadata.name;
+  return status.reason === 'WaitingApproval' && isCurrent && unseenAnswer(operation) === undefined;
 }
 
 /** The words for an operation that no process runs. The hand-off needs none, and completing it starts one. */

@@ -21,6 +21,8 @@ export interface Processes {
   self(): ProcessIdentity;
   /** `dead` guarantees that the process can no longer write. If that is not certain, the result is `unknown`. */
   liveness(other: ProcessIdentity): Liveness;
+  /** Whether the process is known to be alive, and stopped by a signal. */
+  isSuspended(other: ProcessIdentity): boolean;
 }
 
 /** Inspects the processes of this host. `proc` is the path of Linux's procfs, which other systems lack. */
@@ -47,17 +49,23 @@ export function createProcesses(proc = '/proc'): Processes {
       if (!areBootsKnown || startedAt === '' || other.startedAt === '') return 'unknown';
       return startedAt === other.startedAt && !hasExited ? 'alive' : 'dead';
     },
+    isSuspended(other) {
+      return this.liveness(other) === 'alive' && statOf(proc, other.pid).isStopped;
+    },
   };
 }
 
 /** Reads /proc/PID/stat. Fields are counted after the process name in parentheses, which may contain any character. */
-function statOf(proc: string, pid: number): { readonly startedAt: string; readonly hasExited: boolean } {
+function statOf(
+  proc: string,
+  pid: number,
+): { readonly startedAt: string; readonly hasExited: boolean; readonly isStopped: boolean } {
   const text = readOr('', () => readFileSync(`${proc}/${pid}/stat`, 'utf8'));
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state, threads, startedAt = ''] = [3, 20, 22].map((field) => fields[field - 3]);
   // A zombie keeps its PID until it is reaped, which the first process of a container may never do. The state is that
   // of the main thread, and any other thread could still be writing.
-  return { startedAt, hasExited: state === 'Z' && threads === '1' };
+  return { startedAt, hasExited: state === 'Z' && threads === '1', isStopped: state === 'T' };
 }
 
 function exists(pid: number): boolean {

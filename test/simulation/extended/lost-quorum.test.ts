@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { stopEtcd } from '../../../internal/simulator/index.ts';
 import { powerOff } from '../../../internal/simulator/transitions.ts';
+import { exited } from '../sample/cli-cluster.ts';
 import { aManagedCluster } from '../sample/managed-cluster.ts';
 import { aTroubledCluster } from '../sample/troubled-cluster.ts';
 
@@ -25,7 +26,11 @@ describe('an abort at the hand-off while etcd is down', () => {
     expect(waiting.advice).toMatch(REBOOTS);
 
     await management.wait(240_000);
-    const { state, remedies } = await page();
+    const { state, aborting, remedies } = await page();
+    expect(aborting).toBe(true);
+    expect((await call('getCluster', {})).cluster.findings[0].message).toMatch(
+      /^the abort of operation cas is blocked/,
+    );
     expect([state, remedies[0].description]).toEqual(['Blocked', expect.stringMatching(REBOOTS)]);
     expect(remedies.at(-1).description).toContain('edit machineconfig');
   });
@@ -48,4 +53,15 @@ describe('an abort at the hand-off while etcd is down', () => {
     expect(stdout).toContain(remedies[0].description);
     expect(stdout).not.toContain('can read no control plane');
   });
+});
+
+it('refuses a plan with the lost quorum and its cure', async () => {
+  const { world, ichor, sleep } = await aTroubledCluster(3, 0);
+  for (const name of ['cp2', 'cp3']) stopEtcd(world, world.find(name));
+  await sleep(60_000);
+
+  const run = await ichor('cluster rotate-ca --dry-run');
+
+  exited(run, 'unreachable');
+  expect(run.stderr).toMatch(/etcd has lost quorum; etcd on cp2 is not running[\s\S]*talosctl reboot --nodes/);
 });

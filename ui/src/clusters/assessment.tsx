@@ -19,8 +19,13 @@ export interface AssessmentProps {
 /** Shows a notice for each of the cluster's problems, followed by the recommended next step. */
 export function Assessment({ cluster, target, isHeld }: AssessmentProps): ReactNode {
   const { next, choices, activeOperation: active } = cluster;
-  const isHalted = active !== undefined && (active.state === 'Stopped' || (active.state === 'Paused' && !next));
+  const isHalted =
+    active !== undefined &&
+    active.reason !== 'Suspended' &&
+    (active.state === 'Stopped' || (active.state === 'Paused' && !next));
   const isAtHandoff = active?.state === 'ActionRequired' && active.stage === 'AwaitingCredentials' && !next;
+  const awaitsApproval =
+    active?.state === 'ActionRequired' && !isAtHandoff && !next && cluster.pendingApprovals.length === 0;
   // Any other finding may have the more urgent step.
   const held = isHeld && cluster.findings.every(({ kind }) => kind === 'Blocked') ? active : undefined;
   return (
@@ -41,11 +46,12 @@ export function Assessment({ cluster, target, isHeld }: AssessmentProps): ReactN
           )}
         </Notice>
       ))}
-      {(next !== undefined || isHalted || isAtHandoff) && (
+      {(next !== undefined || isHalted || isAtHandoff || awaitsApproval) && (
         <Notice tone="info" title="Next step">
           {held ? <RestartStep target={{ ...target, name: held.name }} /> : next && <Remedies remedies={[next]} />}
           {isHalted && <ResumeStep target={{ ...target, name: active.name }} />}
           {isAtHandoff && <HandoffStep target={{ ...target, name: active.name }} />}
+          {awaitsApproval && <ApprovalStep target={{ ...target, name: active.name }} />}
           {choices.length > 0 && (
             // The choices are shown side by side and not numbered, because none of them is the default.
             <ul className="choices">
@@ -77,6 +83,15 @@ function HandoffStep({ target }: { target: OperationRef }): ReactNode {
   return (
     <p>
       <Link href={operationPath(target)}>Complete the hand-off of {target.name}</Link> from its page.
+    </p>
+  );
+}
+
+function ApprovalStep({ target }: { target: OperationRef }): ReactNode {
+  return (
+    <p>
+      The new keys are waiting for approval. <Link href={operationPath(target)}>The operation's page</Link> has the
+      step.
     </p>
   );
 }

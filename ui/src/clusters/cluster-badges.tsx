@@ -15,7 +15,9 @@ export function ClusterBadges({ cluster, isOffline }: { cluster: Cluster; isOffl
   const { activeOperation, pairRole } = cluster;
   return (
     <div className="row">
-      {activeOperation !== undefined && <StateBadge state={activeOperation.state} />}
+      {activeOperation !== undefined && (
+        <StateBadge state={activeOperation.state} aborting={activeOperation.aborting} />
+      )}
       {activeOperation === undefined &&
         findings.length === 0 &&
         (ageMs !== undefined && !isOffline ? (

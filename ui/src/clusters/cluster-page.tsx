@@ -174,7 +174,7 @@ function Operations({
                 <td className="wide">{dateTime(operation.createdAt)}</td>
                 <td>
                   <div className="row">
-                    <StateBadge state={operation.state} />
+                    <StateBadge state={operation.state} aborting={operation.aborting} />
                     <WorkloadsBadge operation={operation} />
                     {operation.compromised && (
                       <Badge tone={operation.state === 'Refused' ? 'danger' : 'neutral'} icon="warning">

@@ -118,10 +118,11 @@ export function lookOf(state: string): Look {
   return STATES[state] ?? { tone: 'neutral' };
 }
 
-export function StateBadge({ state }: { state: string }): ReactNode {
+export function StateBadge({ state, aborting }: { state: string; aborting: boolean }): ReactNode {
   if (use(PageError) !== undefined && state !== 'Completed' && state !== 'Aborted')
     return <Badge tone="neutral">Unknown</Badge>;
-  return <Badge {...lookOf(state)}>{state === 'Abandoning' ? 'Aborting' : words(state)}</Badge>;
+  const text = aborting ? `Abort ${words(state).toLowerCase()}` : words(state);
+  return <Badge {...lookOf(state)}>{state === 'Abandoning' ? 'Aborting' : text}</Badge>;
 }
 
 /** A text from the server, in which backticks enclose code. */

@@ -7,9 +7,8 @@ import { ActionButton, ConfirmButton } from '../components/controls.tsx';
 import { Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { download } from '../download.ts';
+import { targetList } from '../targets.ts';
 import { abortEffect } from './abort-text.ts';
-
-const MAY_DELETE = 'The operation may still be deleted';
 
 export function AbortWarning({ operation: { abortWarning } }: { operation: Operation }): ReactNode {
   return (
@@ -29,7 +28,8 @@ interface ActionsProps {
 
 export function Actions(props: ActionsProps): ReactNode {
   const { operation, may } = props;
-  if (operation.state === 'Abandoning') return null;
+  // An abort cannot be paused or repeated. It only needs a process to run it.
+  if (operation.aborting) return operation.state === 'Stopped' && <StateActions {...props} />;
   return (
     <>
       <StateActions {...props} />
@@ -45,25 +45,15 @@ function isUnstarted({ state }: Operation): boolean {
 function StateActions({ operation, action, may }: ActionsProps): ReactNode {
   const target = refOf(operation);
   const { state } = operation;
-  const remove = () => api.deleteOperation(target);
   async function report(format: 'html' | 'json'): Promise<void> {
     download(`${target.name}-report.${format}`, (await api.getReport(target))[format]);
   }
-  if (isUnstarted(operation)) {
+  if (isUnstarted(operation))
     return (
       may('DeleteOperation') && (
-        <ConfirmButton
-          label="Delete"
-          variant="destructive"
-          question="Delete this operation?"
-          effect={MAY_DELETE}
-          work={remove}
-        >
-          It has not started, so the cluster does not change.
-        </ConfirmButton>
+        <Delete operation={operation}>It has not started, so the cluster does not change.</Delete>
       )
     );
-  }
   if (state === 'Completed') {
     return (
       <>
@@ -76,21 +66,16 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
           Report (JSON)
         </ActionButton>
         {may('DeleteOperation') && (
-          <ConfirmButton
-            label="Delete"
-            variant="destructive"
-            question="Delete this operation?"
-            effect={MAY_DELETE}
-            work={remove}
-          >
+          <Delete operation={operation}>
             This removes the operation and its history. The cluster does not change.
             {operation.workloads.some(({ outcome }) => outcome !== 'Working') &&
               ' Ichor also stops checking its workloads.'}
-          </ConfirmButton>
+          </Delete>
         )}
       </>
     );
   }
+  if (operation.reason === 'Suspended') return null;
   return state === 'Paused' || state === 'Stopped'
     ? may('ContinueOperation') && (
         <ActionButton
@@ -100,7 +85,7 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
           variant="primary"
         >
           <Icon name="play" />
-          Resume
+          {operation.aborting ? 'Resume abort' : 'Resume'}
         </ActionButton>
       )
     : may('PauseOperation') && (
@@ -111,9 +96,23 @@ function StateActions({ operation, action, may }: ActionsProps): ReactNode {
       );
 }
 
+function Delete({ operation, children }: { operation: Operation; children: ReactNode }): ReactNode {
+  return (
+    <ConfirmButton
+      label="Delete"
+      variant="destructive"
+      question="Delete this operation?"
+      effect="The operation may still be deleted"
+      work={() => api.deleteOperation(refOf(operation))}
+    >
+      {children}
+    </ConfirmButton>
+  );
+}
+
 /** It stays mounted past the point of no return, so that its open dialog can say what has happened. */
 function Abort({ operation }: { operation: Operation }): ReactNode {
-  const { state, abandonable } = operation;
+  const { state, abandonable, leakedOutside } = operation;
   const passed = `Meanwhile, the rotation has passed its point of no return${state === 'Completed' ? ', and has completed' : ', so it must be finished'}.`;
   return (
     <ConfirmButton
@@ -126,6 +125,8 @@ function Abort({ operation }: { operation: Operation }): ReactNode {
       work={() => api.deleteOperation(refOf(operation))}
     >
       {abortEffect(operation)}
+      {leakedOutside.length > 0 &&
+        ` The leak stays on record, also for the secrets that were not selected: ${targetList({ targets: leakedOutside })}.`}
     </ConfirmButton>
   );
 }

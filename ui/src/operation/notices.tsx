@@ -14,11 +14,11 @@ export function OperationLink({ beside, name }: { beside: OperationRef; name: st
 
 /** What the operation's own message does not say, and the user must know before acting on it. */
 export function Notices({ operation }: { operation: Operation }): ReactNode {
-  const { state, handoffComplete, replacedBy, replaces, stages } = operation;
+  const { state, aborting, handoffComplete, replacedBy, replaces, stages } = operation;
   return (
     <>
-      {state === 'Abandoning' && <AbortWarning operation={operation} />}
-      {handoffComplete && (state === 'Paused' || state === 'Stopped') && (
+      {aborting && <AbortWarning operation={operation} />}
+      {handoffComplete && !aborting && (state === 'Paused' || state === 'Stopped') && (
         <Notice tone="warning" title="The hand-off is complete">
           <p>
             When you resume, the old credentials stop working

@@ -57,7 +57,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
       badges={
         data && (
           <>
-            <StateBadge state={data.state} />
+            <StateBadge state={data.state} aborting={data.aborting} />
             <WorkloadsBadge operation={data} />
           </>
         )
@@ -93,7 +93,8 @@ function subtitleOf({ state, targets, compromised, createdAt, completedAt, reque
 /** A running operation has one of these reasons only between the user's answer and the engine's next step. */
 const ANSWERED = ['AwaitingCredentials', 'PausedByUser', 'WaitingApproval'];
 
-function titleOf({ state, reason }: Operation): string {
+function titleOf({ state, reason, aborting }: Operation): string {
+  if (aborting && state === 'Blocked') return `The abort is blocked: ${reasonTitle(reason, true)}`;
   return state === 'Running' && ANSWERED.includes(reason) ? 'Continuing' : reasonTitle(reason, state === 'Blocked');
 }
 
@@ -129,13 +130,13 @@ function Advice({ operation }: { operation: Operation }): ReactNode {
 }
 
 function Progress({ operation, may }: { operation: Operation; may: May }): ReactNode {
-  const { state, stage, reason, result } = operation;
-  const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
+  const { state, stage, reason, result, aborting } = operation;
+  const isHandoff = stage === 'AwaitingCredentials' && !aborting;
   // While the operation runs, its nodes come first.
   const isOwnersTurn = isHandoff || state === 'Completed';
   const awaited = awaitedWorkloads(operation).map(({ name }) => name);
   const shown = isHandoff && awaited.length === 0 ? operation.stepsBeforeSwitch.flatMap(shownWorkloads) : awaited;
-  const hasCredentials = hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning';
+  const hasCredentials = hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && !aborting;
   // The key discards credentials that were issued before a stage or a later rotation changed the CAs.
   const credentials = <Credentials key={`${stage} ${operation.newerHandoff}`} operation={operation} may={may} />;
   return (

@@ -9,7 +9,7 @@ import {
 import { Badge, Lines, Notice, type Tone } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { count } from '../format.ts';
-import { hasHandoff } from '../targets.ts';
+import { hasHandoff, targetList } from '../targets.ts';
 import { Steps } from './steps.tsx';
 import { needsOwner, outcomeCounts } from './workloads.tsx';
 
@@ -36,7 +36,7 @@ export function Verdict({ result, target }: { result: Result; target: string }):
 export function Outcome({ operation }: { operation: Operation }): ReactNode {
   const { result, workloads, workloadCount, message } = operation;
   const secrets = result
-    ? secretsVerdict(result, operation.compromised)
+    ? secretsVerdict(result, operation.leakedOutside)
     : { tone: 'success' as const, title: 'Completed', lines: [message] };
   const failing = workloads.filter((each) => each.failing);
   const hasSteps = failing.length === 0 && !operation.awaitsOutcomes && workloads.some(needsOwner);
@@ -60,20 +60,19 @@ function failureClause([first, ...others]: readonly WorkloadRow[]): string {
   return `, but ${first.name} ${FAILURES[first.outcome] ?? 'is not known to work'}`;
 }
 
-function secretsVerdict(result: Result, isAfterLeak: boolean): { tone: Tone; title: string; lines: string[] } {
+function secretsVerdict(result: Result, leaked: string[]): { tone: Tone; title: string; lines: string[] } {
   const { secrets, gaps } = result;
   const rotated = secrets.filter(({ result }) => result !== 'not rotated' && result !== 'rewritten');
   const open = rotated.filter(({ result }) => result === 'not verified').length;
   const accepted = rotated.filter(({ result }) => result === 'accepted').length;
-  const left = isAfterLeak ? secrets.length - rotated.length : 0;
-  const tone = open > 0 || left > 0 ? 'warning' : 'success';
+  const tone = open > 0 || leaked.length > 0 ? 'warning' : 'success';
   return {
     tone: accepted > 0 ? 'danger' : tone,
     title: result.headline,
     lines: [
       accepted > 0 && `A node that was left out still accepts ${count(accepted, 'old value')}.`,
       open > 0 && `${count(open, 'old value')} could not be tried everywhere.`,
-      left > 0 && `This rotation left out ${count(left, 'secret')}. Replace any that leaked too.`,
+      leaked.length > 0 && `These secrets have leaked too, and are still in use: ${targetList({ targets: leaked })}.`,
       ...gaps,
     ].filter((line) => line !== false),
   };
