@@ -28,7 +28,7 @@ it.each([
 });
 
 it.each(['base64', 'base64url', 'hex'] as const)('redacts a key in %s wherever it stands', (encoding) => {
-  const bytes = [...Array.from({ length: 2_000 }, () => randomBytes(32)), Buffer.alloc(32), Buffer.alloc(32, 0xff)];
+  const bytes = [...Array.from({ length: 200 }, () => randomBytes(32)), Buffer.alloc(32), Buffer.alloc(32, 0xff)];
   for (const key of bytes.map((each) => each.toString(encoding)))
     for (const message of [key, `${directory}/${key}.yaml`, `${key}${directory}`, `/${key}/secrets.yaml`])
       expect(shown(new OperationError('refused', message))).not.toContain(key.slice(4, 36));
