@@ -97,8 +97,7 @@ function forCauses(context: Context, blocker: Blocker): Remedy[] {
 
 function forNoNode(context: Context): Remedy[] {
   const { listTimedOut, operation, now } = context.observation;
-  if (!listTimedOut || hasLasted(operation.status, now, true))
-    return [fix(REACH_CONTROL_PLANE), restore(context)];
+  if (!listTimedOut || hasLasted(operation.status, now, true)) return [fix(REACH_CONTROL_PLANE), restore(context)];
   return [fix(`${REACH_CONTROL_PLANE} The calls timed out, so this host or the network may only be slow.`)];
 }
 

@@ -4,7 +4,6 @@ import { type Decision, updateStatus, waitFor } from '../../decision.ts';
 import { hold, unreadable } from '../../hold.ts';
 import { changesSigner } from '../../keys/targets.ts';
 import { someNames } from '../../names.ts';
-import type { Observation } from '../../observation.ts';
 import { bundleInUse, rootCaBundled, rootCaBundleRemoved } from './root-ca-bundle.ts';
 import { workloadsListed } from './workloads-listed.ts';
 import { workloadsRestarted } from './workloads-restarted.ts';
@@ -104,7 +103,7 @@ export function listsPodsInFinalizing({ spec, status: { caRotation } }: TalosOpe
  * has begun but no reading has shown it, because a restart would then be in vain.
  */
 export function trustedSinceByNamespace(
-  observation: Pick<Observation, 'operation' | 'kubernetes'>,
+  observation: Parameters<typeof bundleInUse>[0],
 ): ReadonlyMap<string, number> | undefined {
   const { startedAt, goneAt, finalAt } = observation.operation.status.caRotation.rootCaWithdrawal ?? {};
   const reading = observation.kubernetes.rootCaBundle;
