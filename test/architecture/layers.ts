@@ -76,7 +76,15 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'internal/operations': [...USE_CASES, 'yaml', 'zod', 'jose'],
   'internal/controller': ['internal/controller', ...USE_CASES, '@kubernetes/client-node', 'prom-client', 'zod'],
   'internal/server': ['internal/server', ...USE_CASES, 'proto', '@connectrpc', '@bufbuild/protobuf'],
-  'internal/simulator': ['internal/simulator', 'api', 'pkg', 'yaml', '@bufbuild/protobuf', '@noble/ciphers'],
+  'internal/simulator': [
+    'internal/simulator',
+    'api',
+    'pkg',
+    'yaml',
+    '@bufbuild/protobuf',
+    '@marcbachmann/cel-js',
+    '@noble/ciphers',
+  ],
   'internal/lab': [
     'internal/lab',
     'internal/simulator',

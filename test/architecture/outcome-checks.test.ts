@@ -4,10 +4,12 @@ import { importsOf, readSources, withoutComments } from './sources.ts';
 const FOLDER = 'test/simulation/harness/outcomes/';
 
 /**
- * The harness files that a simulation's outcome check may import. They show only what Ichor sent and stored, whereas
- * the other files would reveal the scenario or its injected faults.
+ * The harness files that a simulation's outcome check may import. They show only what Ichor sent and stored, and what is
+ * the owner's, whereas the other files would reveal the scenario or its injected faults.
  */
-const ALLOWED = ['call-log', 'wire', 'store', 'foreign-cordon'].map((name) => `test/simulation/ports/${name}.ts`);
+const ALLOWED = ['call-log', 'wire', 'store', 'foreign-cordon', 'third-ca'].map(
+  (name) => `test/simulation/ports/${name}.ts`,
+);
 
 /**
  * Identifiers that outcome checks must not use, because they reveal who caused a fault. One is `lines`, the

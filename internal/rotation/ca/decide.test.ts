@@ -371,7 +371,7 @@ describe('needsOf, which selects what to read from the cluster,', () => {
   });
 
   it.each([
-    ['Pending', ALL, ['rootCaBundle', 'unlisted', 'controlPlanePods']],
+    ['Pending', ALL, ['etcdPorts', 'rootCaBundle', 'unlisted', 'controlPlanePods']],
     ['Accepting', ALL, ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods']],
     ['AwaitingCredentials', ALL, ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods']],
     [
