@@ -195,8 +195,9 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
 });
 
 describeReal('a cluster that has had a leak', { programs: ['git', 'sops', 'age'] }, () => {
-  async function responded(before?: string) {
-    const repository = await aRepository('next.yaml', before);
+  async function responded(before = 'true') {
+    // That file has most of the current keys.
+    const repository = await aRepository('README', `rm next.yaml; touch README; ${before}`);
     await repository.rotate('talos-token,bootstrap-token,cluster-identity --compromised');
     return repository;
   }
