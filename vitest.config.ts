@@ -25,10 +25,7 @@ const THOROUGH = [
 const SMOKE = ['test/lab/whole-rotation.test.ts', 'test/simulation/sample/seeds.test.ts'];
 
 /** The simulations that run on every change. The other simulation files run nightly. */
-const SEARCH_SAMPLE = [
-  'test/simulation/sample/**/*.test.ts',
-  'test/simulation/{fault-free,found-seeds,recordings,world}.test.ts',
-];
+const SEARCH_SAMPLE = ['test/simulation/sample/**/*.test.ts', 'test/simulation/{found-seeds,recordings,world}.test.ts'];
 
 /** Runs beside the other nightly projects at the lowest priority, and is awaited last. */
 const ENUMERATION = 'test/simulation/complete-enumeration.test.ts';

@@ -87,7 +87,7 @@ async function aController(path: string): Promise<AsyncDisposable> {
 }
 
 /** The rows that run on every change. The nightly tier runs the others. */
-export const SAMPLED: readonly KeyAlgorithm[] = ['ecdsa-p384', 'ml-dsa-44'];
+export const SAMPLED: readonly KeyAlgorithm[] = ['ml-dsa-44'];
 
 export function testEveryUse(algorithms: readonly KeyAlgorithm[]): void {
   it.concurrent.each(algorithms)(

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { addVirtualNode, loseNode, moveNode, replaceNode } from '../../../internal/simulator/topology.ts';
 import { storeConfiguration } from '../../../internal/simulator/transitions.ts';
-import { exited } from './cli-cluster.ts';
-import { aTroubledCluster } from './troubled-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aTroubledCluster } from '../sample/troubled-cluster.ts';
 
 const ETCD = 'cluster rotate-ca --ca etcd';
 

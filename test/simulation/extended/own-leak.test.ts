@@ -2,8 +2,8 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, it } from 'vitest';
 import { CONFIG_MAP, objectsOf } from '../../../internal/store/kubernetes/objects.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 const LEAK = { compromised: true };
 const recipient = await identityToRecipient(await generateX25519Identity());

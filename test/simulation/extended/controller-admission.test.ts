@@ -4,7 +4,7 @@ import { objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { differingTargets } from '../../../pkg/bundle/index.ts';
 import { OWN_BUNDLES } from '../journeys/cluster.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 describe('an operation that drift keeps from starting', () => {
   it('lets the advised repair run first, and starts afterwards', async () => {

@@ -6,8 +6,8 @@ import { ISSUED_ANNOTATION } from '../../../api/v1alpha1/clients.ts';
 import { HANDOFF_ANNOTATION, handoffToken } from '../../../api/v1alpha1/index.ts';
 import { failure } from '../../../internal/simulator/kube/index.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
-import { exited } from './cli-cluster.ts';
-import { aManagedCluster } from './managed-cluster.ts';
+import { exited } from '../sample/cli-cluster.ts';
+import { aManagedCluster } from '../sample/managed-cluster.ts';
 
 const KUBERNETES = { targets: ['kubernetes'] };
 

@@ -7,8 +7,8 @@ import { brokenBy } from '../bad-config-scenarios.ts';
 import { schedule } from '../harness/happenings.ts';
 import { checkersFor, run } from '../harness/index.ts';
 import { rotation } from '../rotation-scenarios.ts';
+import { mint } from '../sample/cli-cluster.ts';
 import { failuresOf } from '../verdict.ts';
-import { mint } from './cli-cluster.ts';
 
 /** Runs a scenario under the outcome checks, and calls `watch` four times a second until it returns true. */
 async function watched(scenario, watch) {

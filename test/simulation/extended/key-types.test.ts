@@ -7,8 +7,8 @@ import { powerOff } from '../../../internal/simulator/transitions.ts';
 import { isWithheld } from '../../../pkg/pki/index.ts';
 import { aCa } from '../../builders/certificates.ts';
 import { bundleText } from '../../builders/own-bundle.ts';
-import { exited, mint } from './cli-cluster.ts';
-import { aTroubledCluster } from './troubled-cluster.ts';
+import { exited, mint } from '../sample/cli-cluster.ts';
+import { aTroubledCluster } from '../sample/troubled-cluster.ts';
 
 const UPGRADED = { talosVersion: '1.15.0' };
 const CAS = 'cluster rotate --only talos,kubernetes,etcd,kubernetes-aggregator';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { answer, powerOff } from '../../../internal/simulator/index.ts';
-import { aCaCluster } from './ca-cluster.ts';
-import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
+import { aCaCluster } from '../sample/ca-cluster.ts';
+import { CHECK, exited, failedChecksOf } from '../sample/cli-cluster.ts';
 
 // This builder loads the engine, so it comes after the mocks of ca-cluster.ts.
 const { pull } = await import('../../builders/store-copies.ts');
