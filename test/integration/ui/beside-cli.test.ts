@@ -35,7 +35,7 @@ describeReal('ichor ui beside the CLI, in Chromium', { programs: ['chromium'] },
     await using site = await aSite();
     const { tab, home, command } = site;
     const line = command('cluster rotate --only talos --follow --settle 1s');
-    await using rotation = onPseudoTerminal([process.execPath, ...line], { columns: 120, home });
+    using rotation = onPseudoTerminal([process.execPath, ...line], { columns: 120, home });
     await rotation.shows(/\[y\/N]$/);
     rotation.type('y\r');
     await rotation.shows(/Complete the hand-off[\s\S]*\[y\/N]$/);
