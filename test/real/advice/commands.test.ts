@@ -13,13 +13,17 @@ import { type Mention, mentionsIn } from './mentions.ts';
 /** Plugins of other projects, which kubectl does not parse. Their commands are not checked. */
 const PLUGIN = /^kubectl (cnpg?|VALUE restart|argo rollouts) /;
 
+/** Flags that talosctl has from 1.15, which the tests cannot build. The rest of such a command is checked. */
+const NEWER_FLAGS = ['--etcd', '--with-pqc'];
+
 /**
  * Why the program rejects a command. With `--help` it finds the subcommand and parses each flag and its value, but runs
  * nothing, so it contacts no host. That flag comes first, where no other can take it as its value.
  */
 async function problemWith({ program, args, isCode }: Mention, home: string): Promise<string | undefined> {
   const env = { PATH: home, HOME: home, KUBECONFIG: join(home, 'none'), TALOSCONFIG: join(home, 'none') };
-  const { code, stdout, stderr } = await run(toolPath(program), ['--help=true', ...args], { cwd: home, env });
+  const known = args.filter((each) => program !== 'talosctl' || !NEWER_FLAGS.includes(each));
+  const { code, stdout, stderr } = await run(toolPath(program), ['--help=true', ...known], { cwd: home, env });
   // A sentence may end with the name of a flag.
   if (stderr.includes('flag needs an argument')) return undefined;
   const isProse = !isCode && /unknown command|before plugin name/.test(stderr);

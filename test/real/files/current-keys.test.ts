@@ -58,7 +58,7 @@ describeReal('the search for current keys', PROGRAMS, () => {
   it('names in the summary a bundle whose SOPS rule leaves the new keys to the next commit', async () => {
     const { rotate } = await aRepository('README', `${README}; ${SEAL} --encrypted-regex ^key secrets.yaml`);
 
-    expect(await rotate('talos-token')).toMatch(/Git would add secrets.yaml \(its SOPS rule .*trustdinfo.token/);
+    expect(await rotate('talos-token')).toMatch(/Git would add next.yaml, secrets.yaml \(its SOPS .*trustdinfo.token/);
   });
 });
 
