@@ -30,6 +30,9 @@ it.each([
   ['ended during the rotation', [ended(10)], [OLD, OLD], 1],
   ['ended before the rotation', [ended(-600)], [OLD, OLD, OLD], 0],
   ['ended before the rotation, and was deleted during it', [ended(-600, { deletedAt: 10 })], [OLD, OLD, OLD], 0],
+  ['ended before the rotation, and may be the third of three', [ended(-600)], [OLD, OLD], 1],
+  ['ended before the rotation, and got a successor later', [ended(-600)], [OLD, -300], 0],
+  ['ended before the rotation, beside a single replica', [ended(-600)], [OLD], 0],
   ['was evicted before the rotation, and has no successor', [EVICTED], [OLD, OLD], 1],
   ['was evicted before the rotation, and got a successor later', [EVICTED], [OLD, OLD, -300], 0],
 ])(

@@ -9,6 +9,9 @@ const AT_ONCE_MS = 60_000;
  * The names of the terminating pods that still stand for a replica, in a workload whose kind does not give its size.
  * A pod that ended before the rotation began, at `startedAt`, is a leftover. The exception is one that was evicted, as
  * by the drain of an aborted rotation, and after which no pod was created.
+ *
+ * A leftover after which no pod was created looks the same as a replica that its operator cannot replace. A workload
+ * with a majority has an odd size, so one such pod counts if the size would otherwise be even.
  */
 export function vacanciesOf({ pods, leaving }: Pick<Members, 'pods' | 'leaving'>, startedAt: number): string[] {
   // A successor may be terminating itself by now.
@@ -17,14 +20,22 @@ export function vacanciesOf({ pods, leaving }: Pick<Members, 'pods' | 'leaving'>
   for (const old of leaving.toSorted((a, b) => deletedAt(a) - deletedAt(b))) {
     const isEarlier = endedAt(old) < startedAt;
     if (isEarlier && !wasDisrupted(old)) continue;
-    const [from, until] = [Math.min(endedAt(old), deletedAt(old)), isEarlier ? Infinity : deletedAt(old) + AT_ONCE_MS];
+    const [from, until] = [leftAt(old), isEarlier ? Infinity : deletedAt(old) + AT_ONCE_MS];
     const successor = successors
       .values()
       .find((pod) => pod !== old && createdAt(pod) >= from && createdAt(pod) <= until);
     if (successor) successors.delete(successor);
     else vacancies.push(old.metadata.name);
   }
-  return vacancies;
+  const isUnreplaced = (old: PodObject): boolean =>
+    !vacancies.includes(old.metadata.name) &&
+    ![...pods, ...leaving].some((pod) => pod !== old && createdAt(pod) >= leftAt(old));
+  const doubtful = (pods.length + vacancies.length) % 2 === 0 ? leaving.find(isUnreplaced) : undefined;
+  return doubtful ? [...vacancies, doubtful.metadata.name] : vacancies;
+}
+
+function leftAt(pod: PodObject): number {
+  return Math.min(endedAt(pod), deletedAt(pod));
 }
 
 function createdAt({ metadata }: PodObject): number {
