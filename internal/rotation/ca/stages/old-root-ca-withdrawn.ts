@@ -4,6 +4,7 @@ import { type Decision, updateStatus, waitFor } from '../../decision.ts';
 import { hold, unreadable } from '../../hold.ts';
 import { changesSigner } from '../../keys/targets.ts';
 import { someNames } from '../../names.ts';
+import { isLeakResponse } from '../../queue.ts';
 import { bundleInUse, rootCaBundled, rootCaBundleRemoved } from './root-ca-bundle.ts';
 import { workloadsListed } from './workloads-listed.ts';
 import { workloadsRestarted } from './workloads-restarted.ts';
@@ -14,7 +15,7 @@ import { workloadsRestarted } from './workloads-restarted.ts';
 const SIGNING = 'waiting until every API server signs with the new key';
 
 function isLeak({ observation }: Context): boolean {
-  return observation.operation.spec.rotation?.compromised === true;
+  return isLeakResponse(observation.operation);
 }
 
 /**

@@ -1,6 +1,5 @@
 import { isApiServerReady, type SimMachine, servingIssuer, type World } from '../../../../internal/simulator/index.ts';
-import { once } from '../../../../internal/simulator/kube/shared.ts';
-import { parseCertificates } from '../../../../pkg/pki/index.ts';
+import { printsIn } from '../../ports/prints-in.ts';
 import type { Audited } from './audit-log.ts';
 import {
   type App,
@@ -31,8 +30,6 @@ const LONGEST_BACKOFF_MS = 30_000;
 
 /** How many calls a client makes that calls only as its container starts. */
 const START_CALLS = 3;
-
-const printsIn = once((pem) => parseCertificates(pem).map(({ fingerprint }) => fingerprint));
 
 /** The clients of a pod that starts now. Each reads its files, and calls as soon as its container runs. */
 export function startClients(site: Site, { spec }: App, files: Files, now: number): Client[] {

@@ -1,6 +1,5 @@
 import type { CaTarget } from '../../../../api/v1alpha1/index.ts';
-import { once } from '../../../../internal/simulator/kube/shared.ts';
-import { parseCertificates } from '../../../../pkg/pki/index.ts';
+import { printsIn } from '../../ports/prints-in.ts';
 import type { Checker, Moment } from '../run.ts';
 import { acceptedBy, issuerOf, pairOf } from './material.ts';
 
@@ -39,5 +38,3 @@ function dropped(moment: Moment, target: CaTarget): string | undefined {
   }
   return undefined;
 }
-
-const printsIn = once((pem) => parseCertificates(pem).map(({ fingerprint }) => fingerprint));

@@ -1,8 +1,8 @@
 import { restartPolicyOf } from '../../../../api/v1alpha1/index.ts';
 import { servingIssuer } from '../../../../internal/simulator/index.ts';
-import { once } from '../../../../internal/simulator/kube/shared.ts';
 import type { SimPod } from '../../../../internal/simulator/workloads.ts';
-import { type Fingerprint, parseCertificates } from '../../../../pkg/pki/index.ts';
+import type { Fingerprint } from '../../../../pkg/pki/index.ts';
+import { printsIn } from '../../ports/prints-in.ts';
 import { THIRD_CA } from '../../ports/third-ca.ts';
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
@@ -117,5 +117,3 @@ export function podsTrustServers(): Checker {
     },
   };
 }
-
-const printsIn = once((pem) => (pem === '' ? [] : parseCertificates(pem).map(({ fingerprint }) => fingerprint)));
