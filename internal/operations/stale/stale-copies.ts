@@ -19,6 +19,8 @@ import {
 import { readLimited } from '../../../pkg/files/index.ts';
 import { decodeLossy, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
+import { gapsIn } from '../../store/directory/tracked-keys.ts';
+import { gapsClause } from '../../store/directory/tracked-text.ts';
 import { documentPath } from '../../store/files/document-files.ts';
 import { ownFiles } from '../../store/files/layout.ts';
 import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
@@ -183,11 +185,16 @@ export async function otherCheckouts(store: ClusterStore): Promise<StaleCopy[]> 
   if (encryption !== 'sops') return [];
   const patch = documentPath(store.directory, ENCRYPTION_PATCH_DOCUMENT);
   const more = (await store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT) ? `, and ${patch}` : '';
+  const gaps = gapsIn(decodeLossy(await readLimited(path, STATE_LIMITS.bytes)), path);
+  const push = (file: string): string =>
+    gaps
+      ? `Do not commit ${file} as it is: its ${gapsClause(gaps)}. Encrypt it under a rule for every value. Then commit and push it${more}, if its recipients are right.`
+      : `Commit and push ${file}${more}, if its recipients are right.`;
   return [
     {
       what: `Other checkouts of ${basename(path)}`,
-      refresh: `Commit and push the updated file${more}, if its recipients are right.`,
-      step: `Commit and push ${basename(path)}${more}, if its recipients are right. Until then, only this checkout has the new keys.`,
+      refresh: push('the updated file'),
+      step: `${push(basename(path))} Until then, only this checkout has the new keys.`,
     },
   ];
 }
