@@ -136,6 +136,16 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     expect(read('secrets.yaml')).toMatch(/bootstraptoken: ENC/);
   });
 
+  it('ends without advice to commit a bundle whose SOPS rule leaves fields plain', async () => {
+    const partly = `${rule(", encrypted_regex: '^(secret|token|key)\\$'")}; sops encrypt -i secrets.yaml`;
+    const { ok } = await aRepository('secrets.yaml', partly);
+
+    const said = await ok('cluster rotate --only talos-token --yes --settle 1s');
+
+    expect(said).toMatch(/Do not commit secrets.yaml as it is: its SOPS rule .* leaves secrets.bootstraptoken/);
+    expect(said).not.toContain('Commit and push');
+  });
+
   it("quotes git's error, and is refused only for the files that would get a plain key", async () => {
     const { run, ok, sh } = await aRepository('next.yaml', `${SEAL} secrets.yaml`);
     await sh('echo damaged >.git/index');
