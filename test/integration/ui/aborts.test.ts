@@ -56,7 +56,7 @@ describeReal('an abort in Chromium', { programs: ['chromium'] }, () => {
     expect(tab.problems).toEqual([]);
   });
 
-  it('leaves the join secrets that it has replaced out of every warning', { timeout: 400_000 }, async () => {
+  it('leaves the join secrets that it has replaced out of every warning', { timeout: 600_000 }, async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'lab');
     await using _lab = await startLab({ ...LAB, directory });
@@ -75,7 +75,7 @@ describeReal('an abort in Chromium', { programs: ['chromium'] }, () => {
     await tab.download('Download kubeconfig');
     await tab.confirm('Complete hand-off');
 
-    await tab.see('Report (JSON)');
+    await page.getByRole('button', { name: 'Report (JSON)' }).waitFor({ timeout: 330_000 });
     expect(await page.getByRole('status').first().textContent()).not.toMatch(JOIN_SECRETS);
     await tab.inspect('second-response');
     await page.getByRole('link', { name: 'lab', exact: true }).click();

@@ -1,4 +1,4 @@
-import { aScenario, during, reboots } from './builders.ts';
+import { aScenario, during, POLL, reboots, WATCH } from './builders.ts';
 import { withDatabases } from './databases.ts';
 import { withObstacles } from './obstacles.ts';
 import { type Pin, timesOf, told } from './pin.ts';
@@ -42,6 +42,31 @@ export const DRAIN_PINS: Readonly<Record<string, Pin>> = {
         const checks = timesOf(failure, ': (checking its workloads|cordoning it) before its reboot');
         return past === 'crash-loop' && checks.some((at) => readyAt <= at && at <= crashedAt);
       }),
+  },
+  'a reboot gives a crash loop a new pod, and the next drain evicts it before its first crash': {
+    scenario: aScenario(
+      '3+0',
+      '--only kubernetes,etcd',
+      {
+        past: 'crash-loop',
+        startSeconds: 25,
+        containers: [
+          [
+            { ...WATCH, every: 60, ca: 'never' },
+            { ...POLL, leads: true },
+          ],
+        ],
+      },
+      { seed: 270_100_031 },
+    ),
+    rules: ['W8 Ichor ends without help if the script does'],
+    when: (failure) =>
+      failure.apps.some(
+        ({ name, past }) =>
+          past === 'crash-loop' &&
+          RegExp(`come back: .*its pod ${name}-\\S+ (is in CrashLoop|has only just)`).test(failure.message) &&
+          told(failure, ` ${name}-\\S+ on \\S+ stops: eviction, before its first crash`),
+      ),
   },
   'the owner presses Ctrl-C early in a slow reboot': {
     scenario: reboots('1+1', [{ placement: 'pinned', startSeconds: 120 }], {
