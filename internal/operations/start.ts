@@ -23,7 +23,7 @@ export async function startOperation(
   // Check again for an operation in progress, because one may have started since the plan was made.
   const late = await notItsTurn({ store }, draftOperation(plan.spec, 0));
   if (late !== undefined) throw new OperationError('refused', late.message, 'Finish or abort it first.');
-  await ignoreSource(plan.spec, plan.source);
+  await ignoreSource(store, plan.spec, plan.source);
   // Save a copy of the `--to` bundle, unless it is in a Secret, which the controller copies itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   // A queued operation gets no finalizer: it has nothing to undo, and its abort must not touch the running one's

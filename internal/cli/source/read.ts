@@ -100,7 +100,7 @@ export async function checkSameSource(
   if (!hasFingerprint(source.bundle, to.fingerprint))
     throw refusal(`${sourceName(to)} as it was at the start, and --to holds other secrets`);
   // The file may have been moved since the start.
-  await ignoreSource({ ...spec, rotation: { to: { path: source.path } } }, source.bundle);
+  await ignoreSource(cluster.store, { ...spec, rotation: { to: { path: source.path } } }, source.bundle);
   // Save the `--to` bundle again, in case the store's copy was lost before the rotation records were written.
   if (status.stage === 'Pending' && to.secretRef === undefined) await saveSourceBundle(cluster.store, source.bundle);
 }

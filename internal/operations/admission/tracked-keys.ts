@@ -40,7 +40,7 @@ export async function trackedKeysRefusal(
   operation: TalosOperation,
   given?: SecretsBundle,
 ): Promise<Refusal | undefined> {
-  const source = await trackedSource(operation.spec, given);
+  const source = await trackedSource(facts.store, operation.spec, given);
   if (source !== undefined) {
     return {
       reason: 'SourceRefused',

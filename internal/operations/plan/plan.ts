@@ -282,7 +282,7 @@ async function findingsFor(
       observation,
       (dependents.pods ?? []).map(({ owner }) => owner),
     ),
-    ...(await sourceFileNotes(operation.spec, source)),
+    ...(await sourceFileNotes(store, operation.spec, source)),
     ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...storageWarnings),

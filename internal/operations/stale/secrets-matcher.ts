@@ -41,9 +41,10 @@ export async function secretsMatcher(
   return (text) => hasSecret(text) || hasClusterId(text);
 }
 
-/** Matches only the secrets of this bundle. */
-export function bundleMatcher(bundle: SecretsBundle): Matcher {
-  return matcherOf(secretsOf(bundle));
+/** Matches only the secrets of this bundle, without those that `other` has too. */
+export function bundleMatcher(bundle: SecretsBundle, other?: SecretsBundle): Matcher {
+  const isInOther = matcherOf(other ? secretsOf(other) : []);
+  return matcherOf(secretsOf(bundle).filter((secret) => !isInOther(secret.expose())));
 }
 
 /** Matches only the secrets in use, those of a rotation under way, and the key of an administrator of their CAs. */

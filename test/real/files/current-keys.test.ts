@@ -120,6 +120,21 @@ describeReal('a rotation to a file in a git repository', PROGRAMS, () => {
     expect(configs()).toEqual(old);
   });
 
+  it('finds the file that was piped in by its new keys alone', async () => {
+    const { run, ok, sh, track, terminal } = await aRepository('README', `${README}; cp secrets.yaml old.txt`);
+    const piped = ROTATION.replace('next.yaml', '-');
+    terminal.stdin = await sh('cat next.yaml; echo');
+    await track('next.yaml old.txt');
+
+    const refused = await run(piped);
+
+    exited(refused, 'refused');
+    expect(refused.stderr).toMatch(/git tracks \S+next.yaml.*Use new keys/s);
+    await sh('git rm -q --cached next.yaml');
+    expect(await ok(piped)).toMatch(/Git does not ignore \S+next.yaml/);
+    expect(await sh(STAGED)).toBe('');
+  });
+
   it('names the plain fields of a SOPS file outside git too', async () => {
     const { ok, sh } = await aRepository('README', `${README}; ${FLUX} next.yaml`);
     await sh('rm -r .git');
