@@ -76,7 +76,8 @@ export async function waysOutOfGit(
   return encrypting ? [encrypting, untracking] : [untracking];
 }
 
-async function encryptAdvice(
+/** How to encrypt every key of a bundle that is plain, or whose SOPS rule leaves some out. */
+export async function encryptAdvice(
   document: BundleDocument,
   { path, gaps }: TrackedFile,
   others: readonly TrackedFile[],

@@ -1,4 +1,7 @@
 import { BundleError } from '../../../pkg/bundle/index.ts';
+import { encryptAdvice } from '../../operations/tracked-advice.ts';
+import { gapsInFile } from '../../store/directory/tracked-keys.ts';
+import { gapsClause } from '../../store/directory/tracked-text.ts';
 import type { EmbeddedStore } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { list, type OptionValues } from '../command.ts';
@@ -36,12 +39,12 @@ export async function checkSealing(store: Pick<EmbeddedStore, 'readBundle'>): Pr
     // An invalid recipient is reported as a usage error.
     if (!(error instanceof BundleError) || error.kind === 'recipient') throw error;
     if (document.encryption === 'sops') {
-      throw new CliError(
-        'refused',
-        error.message,
-        'sops must be able to encrypt every key for every recipient. Nothing was changed.',
-        error,
-      );
+      const { path } = document;
+      const gaps = await gapsInFile(path);
+      const advice = gaps
+        ? `Nothing was changed. Its ${gapsClause(gaps)}. ${await encryptAdvice(document, { path, gaps }, [], 'start again')}`
+        : 'sops must be able to encrypt every key for every recipient. Nothing was changed.';
+      throw new CliError('refused', error.message, advice, error);
     }
     throw new CliError(
       'refused',

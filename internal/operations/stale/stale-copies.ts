@@ -19,7 +19,7 @@ import {
 import { readLimited } from '../../../pkg/files/index.ts';
 import { decodeLossy, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
-import { gapsIn } from '../../store/directory/tracked-keys.ts';
+import { gapsInFile } from '../../store/directory/tracked-keys.ts';
 import { gapsClause } from '../../store/directory/tracked-text.ts';
 import { documentPath } from '../../store/files/document-files.ts';
 import { ownFiles } from '../../store/files/layout.ts';
@@ -185,7 +185,7 @@ export async function otherCheckouts(store: ClusterStore): Promise<StaleCopy[]> 
   if (encryption !== 'sops') return [];
   const patch = documentPath(store.directory, ENCRYPTION_PATCH_DOCUMENT);
   const more = (await store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT) ? `, and ${patch}` : '';
-  const gaps = gapsIn(decodeLossy(await readLimited(path, STATE_LIMITS.bytes)), path);
+  const gaps = await gapsInFile(path);
   const push = (file: string): string =>
     gaps
       ? `Do not commit ${file} as it is: its ${gapsClause(gaps)}. Encrypt it under a rule for every value. Then commit and push it${more}, if its recipients are right.`

@@ -64,6 +64,11 @@ export function gapsIn(text: string, path: string): SopsGaps | undefined {
   }
 }
 
+/** The same for the file at this path. */
+export async function gapsInFile(path: string): Promise<SopsGaps | undefined> {
+  return gapsIn(decodeLossy(await readLimited(path, STATE_LIMITS.bytes)), path);
+}
+
 /** The file, if this write would give it a key that it lacks, and git would store that key unencrypted. */
 export async function gainsTrackedKey(path: string, bytes: Uint8Array): Promise<TrackedFile | undefined> {
   const tracked = await ifTracked(path);

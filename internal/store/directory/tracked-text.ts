@@ -50,9 +50,12 @@ export function mendGitAdvice(files: readonly TrackedFile[], then: string): stri
 export function untrackAdvice(files: readonly TrackedFile[], then: string, bundlePath?: string): string {
   const them = files.length === 1 ? 'it' : 'them';
   const steps = `commit and push the removal, and then ${then}.`;
+  const how = files.every(({ gaps }) => gaps !== undefined)
+    ? 'under a SOPS rule for every value'
+    : 'with a git filter such as git-crypt';
   const advice = files.some(({ path }) => path === bundlePath)
     ? `Untrack ${them}, ${steps} An untracked bundle needs another lasting copy, such as an export.`
-    : `Encrypt ${them} with a git filter such as git-crypt. Otherwise untrack ${them}, ${steps}`;
+    : `Encrypt ${them} ${how}, and add ${them} again. Otherwise untrack ${them}, ${steps}`;
   return `${advice} Run: ${untrackCommand(files)}`;
 }
 

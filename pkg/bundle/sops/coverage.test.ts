@@ -25,3 +25,9 @@ it.each([
 ])('the rule %j leaves %j unencrypted', (rule, fields) => {
   expect(gapsUnder(rule, TEXT, ['one', 'two'])?.fields).toEqual(fields);
 });
+
+it('names a field with a PEM key, as a machine config of Talos 1.15 has', () => {
+  const text = 'issuingCA:\n  key: |\n    -----BEGIN EC PRIVATE KEY-----\n    AAAA\n    -----END EC PRIVATE KEY-----\n';
+
+  expect(gapsUnder({ encrypted_regex: '^data$' }, text, [])?.fields).toEqual(['issuingCA.key']);
+});

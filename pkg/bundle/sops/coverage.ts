@@ -30,7 +30,7 @@ function matches(regex: string, text: string): boolean {
   return !isRefusedByGo(regex) && goRegExp(regex).test(text);
 }
 
-/** Finds the fields of a SOPS file that have one of these plain values; `undefined` for any other file. */
+/** Finds the fields of a SOPS file that have one of these plain values or a PEM key; `undefined` for any other file. */
 export function sopsGaps(text: string, values: readonly string[], path: string): SopsGaps | undefined {
   const file = readSopsFile(text, path);
   return file && gapsAt(pathsOf(text, values), rulesOf(file));
@@ -73,7 +73,7 @@ function gapsAt(paths: readonly Path[], rule: Mapping): SopsGaps | undefined {
 
 function pathsOf(text: string, values: readonly string[]): Path[] {
   const pathsIn = (node: unknown, at: Path): Path[] => {
-    if (typeof node === 'string') return values.includes(node.trim()) ? [at] : [];
+    if (typeof node === 'string') return values.includes(node.trim()) || node.includes('PRIVATE KEY-----') ? [at] : [];
     return Object.entries(node ?? {}).flatMap(([name, inner]) => pathsIn(inner, [...at, name]));
   };
   return parseDocuments(text).flatMap((document) => pathsIn(plainValue(document), []));

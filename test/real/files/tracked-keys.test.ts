@@ -136,6 +136,24 @@ describeReal('an ordinary rotation in a git repository', { programs: ['git', 'so
     expect(read('secrets.yaml')).toMatch(/bootstraptoken: ENC/);
   });
 
+  it("is refused with the steps that mend a bundle under Flux's rule", async () => {
+    const flux = `${rule(", encrypted_regex: '^(data|stringData)\\$'")}; sops encrypt -i secrets.yaml`;
+    const { run, sh, at, read } = await aRepository('secrets.yaml', flux);
+
+    const refused = await run(ROTATION);
+
+    exited(refused, 'refused');
+    expect(refused.stderr).toMatch(/SOPS rule .* leaves .*certs.os.key/);
+    const added = /creation_rules: (.*)/.exec(refused.stderr)[1];
+    writeFileSync(
+      at('.sops.yaml'),
+      read('.sops.yaml').replace('[', () => `[${added}, `),
+    );
+    await sh(sopsCureIn((await run(ROTATION)).stderr));
+    exited(await run(ROTATION));
+    expect(read('secrets.yaml')).not.toMatch(/(key|secret|token): (?!ENC)/);
+  });
+
   it('ends without advice to commit a bundle whose SOPS rule leaves fields plain', async () => {
     const partly = `${rule(", encrypted_regex: '^(secret|token|key)\\$'")}; sops encrypt -i secrets.yaml`;
     const { ok } = await aRepository('secrets.yaml', partly);
