@@ -102,11 +102,13 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   const ahead = workers.filter((name) =>
     drift.some(({ machine, target }) => machine === name && revived.some((each) => each === target)),
   );
+  // A `--to` bundle is of no use once a secret that the cluster took from it has leaked.
+  const spent = partial && leaked.some((each) => !partial.remaining.includes(each)) && { to: undefined };
   return [
     isStale && toRepair('Remove the leaked secrets from the nodes.'),
     ...unstarted.filter(isLeakResponse).map((each) => startStep(facts, each)),
     leaked.length > 0 &&
-      toRotate(facts, 'Replace the leaked secrets.', { ...options, targets: leaked, compromised: true }),
+      toRotate(facts, 'Replace the leaked secrets.', { ...options, ...spent, targets: leaked, compromised: true }),
     ...unstarted.filter((each) => !isLeakResponse(each)).map((each) => startStep(facts, each)),
     revived.length > 0 &&
       toRotate(facts, 'Replace those secrets again.', {

@@ -820,6 +820,10 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'leak', only: ['talos-token', 'bootstrap-token'], to: 2 },
     ],
   },
+  'a secret leaks that a partial rotation took from a supplied bundle': journey([
+    { do: 'rotate', only: ['talos-token'], to: 1, triesFirst: false },
+    { do: 'leak', only: ['talos-token'], to: 1, fillsList: false },
+  ]),
   'the bundle Secret is restored after a rotation that left out a worker': {
     seed: 270_020_006,
     store: 'controller',

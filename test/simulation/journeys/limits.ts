@@ -234,6 +234,44 @@ export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey
       isFrugal: true,
     },
   },
+  // Fails because the history lists the supplied key as used, and the bundle that was written back lacks it.
+  'the store is lost after the switch to a supplied encryption key, and the old bundle is then written back': {
+    meets: (failure) =>
+      /^advice-is-accepted: .*encryptionsecret: this cluster has used this secret before/.test(failure.text) &&
+      took(failure, 'rotate|leak', 'lose-store', 'write-back'),
+    journey: {
+      seed: 270_100_028,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'rotate', only: ['etcd-encryption'], to: 2, stop: { applies: 2, laterMs: 2000 }, triesFirst: false },
+        { do: 'lose-store', importsExport: false },
+        { do: 'write-back', back: 9 },
+      ],
+      isFrugal: true,
+      folder: 'own-rules',
+    },
+  },
+  // Fails because the times that show which pods have the new CA are gone, and the journey's user runs no kubectl.
+  'a rotation of the Kubernetes CA is resumed from an export after it has restored kube-root-ca.crt': {
+    meets: (failure) =>
+      /^ends-clean: .* has not restarted since the Kubernetes CA was replaced, and an audit log/.test(failure.text) &&
+      took(failure, 'rotate|leak', 'export', 'lose-store') &&
+      failure.story.some((entry) => /resuming from the record[\s\S]* not restarted with the new/.test(entry)) &&
+      !failure.story.some((entry) => /resuming from the record[\s\S]* restoring kube-root-ca/.test(entry)),
+    journey: {
+      seed: 270_100_015,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'export' },
+        { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 0 }, triesFirst: false },
+        { do: 'export' },
+        { do: 'backup' },
+        { do: 'lose-store', importsExport: true },
+      ],
+      isFrugal: true,
+    },
+  },
   // Fails because the repair is admitted, and only its guard refuses the old token. The abort names the right step.
   'the store and the only control plane are both reverted to an old bootstrap token, and a repair starts': {
     meets: (failure) =>
