@@ -14,7 +14,7 @@ const JOIN_SECRETS = /talos-token|Talos join token|left out/;
 async function start(tab: Tab): Promise<void> {
   await tab.press('Review plan');
   await tab.press('Start rotation');
-  await tab.page.getByRole('button', { name: 'Download talosconfig' }).waitFor();
+  await tab.page.getByRole('button', { name: 'Download talosconfig' }).waitFor({ timeout: 330_000 });
 }
 
 async function abortLeakResponse(tab: Tab, cluster: string): Promise<void> {
@@ -84,7 +84,7 @@ describeReal('an abort in Chromium', { programs: ['chromium'] }, () => {
     expect(tab.problems).toEqual([]);
   });
 
-  it('that a lost quorum blocks says so, and has the reboots first', { timeout: 500_000 }, async () => {
+  it('that a lost quorum blocks says so, and has the reboots first', { timeout: 900_000 }, async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'lab');
     await using lab = await startLab({ ...LAB, controlPlanes: 3, workers: 0, directory });

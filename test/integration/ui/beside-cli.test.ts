@@ -56,7 +56,7 @@ describeReal('ichor ui beside the CLI, in Chromium', { programs: ['chromium'] },
     await using site = await aSite();
     const { tab, directory } = site;
     const start = 'cluster rotate-key --only etcd-encryption --await-approval --yes --dir';
-    expect((await runInProcess([...start.split(' '), directory])).stdout).toContain('--approve');
+    expect((await runInProcess([...start.split(' '), directory])).stderr).toContain('--approve');
     await tab.page.getByRole('link', { name: 'lab', exact: true }).click();
     await tab.see('The new keys are waiting for approval');
     await tab.inspect('approval-cluster');
