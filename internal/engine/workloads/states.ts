@@ -11,7 +11,7 @@ import {
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
-import { findsNoNode, idleSince, isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { findsNoNode, idleSince, isUnstable, readySince, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import type { OldPod } from '../../rotation/outcomes/contact.ts';
@@ -113,6 +113,7 @@ async function readRunning(
       ...oldSecretsOf(pod, operation),
       trouble: troubleAt(pod, now),
       idleSince: idleSince(pod),
+      readySince: readySince(pod),
       isUnstable: isUnstable(pod, now),
       restarts: Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount = 0 }) => restartCount)),
       findsNoNode: findsNoNode(pod),

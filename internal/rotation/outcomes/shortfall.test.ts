@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { outcomeOf } from './outcome.ts';
-import { doubtOf } from './shortfall.ts';
+import { countBefore, doubtOf } from './shortfall.ts';
 
 const BEGAN = Date.parse('2027-01-01T09:00:00Z');
 const ENDED = BEGAN + 1_200_000;
@@ -34,4 +34,19 @@ it.each([
   const { outcome, isPending, isFailing } = outcomeOf(state, { now: NOW, completedAt: ENDED, log: undefined });
 
   expect([outcome, isPending, isFailing]).toEqual([...expected, undefined]);
+});
+
+it.each([
+  ['has been ready all along', BEGAN - 1, {}, 2],
+  ['has taken over', BEGAN + 60_000, {}, 1],
+  ['has been ready all along, and the other never was', BEGAN - 1, { idleSince: BEGAN }, 1],
+])('infers the earlier count of two pods, of which the ready one %s', (_what, readySince, other, expected) => {
+  const old = { createdAt: BEGAN - 3_600_000, isOld: true };
+  const pods = [
+    { ...old, name: 'a', readySince },
+    { ...old, name: 'b', trouble: { ...trouble('unready'), since: BEGAN + 60_000 }, ...other },
+  ];
+  const assessment = { operation: { ...operation, status: { caRotation: {} } }, now: NOW };
+
+  expect(countBefore(assessment, undefined, pods)).toBe(expected);
 });

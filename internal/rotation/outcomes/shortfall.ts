@@ -19,6 +19,7 @@ export interface PodHealth {
   readonly startMs?: number | undefined;
   /** Since when it has been running without becoming ready. */
   readonly idleSince?: number | undefined;
+  readonly readySince?: number | undefined;
   /** Why it is not ready, worded to follow "the pod". */
   readonly trouble: { readonly kind: string; readonly since: number; readonly text: string } | undefined;
 }
@@ -44,11 +45,16 @@ export function countBefore(
 
 /** How many ready pods a workload had at least, if Ichor stopped none and so has no count. */
 function inferredCount(assessment: Assessment, record: WorkloadRecord | undefined, pods: readonly PodHealth[]): number {
-  const ready = pods.filter(({ trouble }) => trouble === undefined).length;
+  const ready = pods.filter(({ trouble }) => trouble === undefined);
   // A restart without a count found no ready pod.
-  if (ready === 0 && record?.action === 'Restarted') return 0;
-  if (ready === 0) return pods.filter((pod) => hasLapsed(assessment, pod) && !pod.isNodeDown).length;
-  return pods.some(({ isOld }) => isOld) ? ready : 0;
+  if (ready.length === 0 && record?.action === 'Restarted') return 0;
+  const lapsed = pods.filter((pod) => hasLapsed(assessment, pod) && !pod.isNodeDown);
+  if (ready.length === 0) return lapsed.length;
+  if (!pods.some(({ isOld }) => isOld)) return 0;
+  // A pod that became ready later may be a standby that took over. The others were ready beside those that have lapsed.
+  const operationAt = Date.parse(assessment.operation.metadata.creationTimestamp);
+  const steady = ready.filter(({ readySince = Infinity }) => readySince < operationAt);
+  return Math.max(ready.length, steady.length + lapsed.filter(({ idleSince }) => idleSince === undefined).length);
 }
 
 /** Why a workload cannot count as working. `outage` is set if it has fewer ready pods than its record. */

@@ -113,6 +113,13 @@ export function idleSince(pod: PodObject): number | undefined {
   return isIdle ? Math.max(last, unstableUntil(pod)) : undefined;
 }
 
+/** Since when Kubernetes has called a pod ready without a break. */
+export function readySince({ status }: PodObject): number | undefined {
+  return parseTime(
+    status?.conditions?.find((each) => each.type === 'Ready' && each.status === 'True')?.lastTransitionTime,
+  );
+}
+
 const START_FAILURES = /Image|^CreateContainer/;
 
 /** Whether one of the pod's containers cannot be created. */
