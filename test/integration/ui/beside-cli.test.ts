@@ -3,12 +3,13 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startLab } from '../../../internal/lab/lab.ts';
-import { aFolder, runInProcess } from '../../builders/cli.ts';
+import { aFolder } from '../../builders/cli.ts';
 import { launchBrowser, openTab } from '../../real/ui/browser.ts';
 import { LAB } from '../../real/ui/journey.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { HAS_PSEUDO_TERMINAL, onPseudoTerminal } from '../../support/pseudo-terminal.ts';
 import { describeReal } from '../../support/real.ts';
+import { output, run } from '../../support/run.ts';
 import { startUi } from './start-ui.ts';
 
 /** A lab with `ichor ui` and a tab. `command` gives the arguments of Node.js that run the CLI on the same directory. */
@@ -23,11 +24,12 @@ async function aSite() {
   const [url] = ui.url.split('/#token=');
   const program = await builtIchor({ withUi: true });
   const command = (line: string) => [program, ...line.split(' '), '--dir', directory];
+  const ichor = async (line: string) => (await run(process.execPath, command(line), { env: { HOME: home } })).stdout;
   async function openRotation(): Promise<void> {
     await tab.page.goto(`${url}/clusters/-/lab`);
     await tab.page.getByRole('link', { name: 'View rotation' }).click();
   }
-  return Object.assign(stack.move(), { home, directory, tab, command, openRotation });
+  return Object.assign(stack.move(), { home, tab, command, ichor, openRotation });
 }
 
 describeReal('ichor ui beside the CLI, in Chromium', { programs: ['chromium'] }, () => {
@@ -54,9 +56,8 @@ describeReal('ichor ui beside the CLI, in Chromium', { programs: ['chromium'] },
 
   it('asks for the approval of new keys, with a command that its lock does not refuse', async () => {
     await using site = await aSite();
-    const { tab, directory } = site;
-    const start = 'cluster rotate-key --only etcd-encryption --await-approval --yes --dir';
-    expect((await runInProcess([...start.split(' '), directory])).stderr).toContain('--approve');
+    const { tab, ichor } = site;
+    expect(await ichor('cluster rotate --only etcd-encryption --await-approval --yes')).toContain('--approve');
     await tab.page.getByRole('link', { name: 'lab', exact: true }).click();
     await tab.see('The new keys are waiting for approval');
     await tab.inspect('approval-cluster');
@@ -71,17 +72,17 @@ describeReal('ichor ui beside the CLI, in Chromium', { programs: ['chromium'] },
     const printed = await status.locator('code', { hasText: '--approve' }).textContent();
     await tab.inspect('approval');
 
-    expect(await runInProcess(printed.split(' ').slice(1))).toMatchObject({ code: 0 });
+    await output(process.execPath, [await builtIchor({ withUi: true }), ...printed.split(' ').slice(1)]);
     await tab.see('The encryption key was replaced');
     expect(tab.problems).toEqual([]);
   });
 
   it.runIf(process.platform === 'linux')('says that the process of a rotation is suspended', async () => {
     await using site = await aSite();
-    const { tab, home, command, directory } = site;
+    const { tab, home, command, ichor } = site;
     const line = command('cluster rotate --only talos --follow --settle 1s');
     await using stack = new AsyncDisposableStack();
-    await runInProcess(['cluster', 'rotate', '--only', 'talos', '--yes', '--dir', directory]);
+    expect(await ichor('cluster rotate --only talos --yes')).toContain('To complete the hand-off');
     const child = spawn(process.execPath, line, { stdio: ['ignore', 'pipe', 'pipe'], env: { HOME: home } });
     const closed = once(child, 'close');
     stack.defer(async () => void (child.kill('SIGKILL') && (await closed)));
@@ -94,7 +95,7 @@ describeReal('ichor ui beside the CLI, in Chromium', { programs: ['chromium'] },
     await tab.see(`kill -CONT ${child.pid}`);
     expect(await tab.page.getByRole('button', { name: 'Resume' }).count()).toBe(0);
     await tab.inspect('suspended');
-    expect((await runInProcess(['cluster', 'status', '--dir', directory])).stdout).toContain('is suspended');
+    expect(await ichor('cluster status')).toContain('is suspended');
     child.kill('SIGCONT');
     await tab.see('Action required');
     expect(tab.problems).toEqual([]);
