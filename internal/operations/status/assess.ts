@@ -77,7 +77,13 @@ function nodeFindings(nodes: Compared): Finding[] {
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
     ...(nodes.wrongLabels ?? []).map(({ node, message }): Finding => ({ kind: 'NotReady', message, nodes: [node] })),
     ...(nodes.etcd ?? []).map(
-      ({ node, ...fault }): Finding => ({ ...fault, kind: 'NotReady', ...(node && { nodes: [node] }) }),
+      ({ node, reason, message, detail }): Finding => ({
+        kind: 'NotReady',
+        ...(reason && { reason }),
+        message,
+        ...(detail !== undefined && { detail }),
+        ...(node && { nodes: [node] }),
+      }),
     ),
     ...notReady.flatMap(({ name, isApiServer }) =>
       each('NotReady', [name], isApiServer ? 'has an API server that is not ready' : 'is not Ready'),
