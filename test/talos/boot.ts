@@ -26,24 +26,37 @@ export async function bootCluster(
     milestones[what] = Date.now() - begin;
     say(`talos ${record.name}: ${what} after ${(milestones[what] / 1000).toFixed(1)} s`);
   };
-  for (const [index, name] of machineNames(record).entries()) {
+  // These steps only call the machines and create nothing on the host, so an abort need not wait for them.
+  const calling = (step: Promise<void>): Promise<void> => unlessAborted(withVmConsole(record, step), signal);
+  const names = machineNames(record);
+  const powerOn = (name: string) => openMachine(record, name, names.indexOf(name) + 1, cgroups).powerOn();
+  // etcd takes one learner at a time. If it rejects a second, it dials that one forever after its next restart.
+  const later = names.slice(2, record.controlPlanes);
+  for (const [index, name] of names.entries()) {
     signal?.throwIfAborted();
     await createMachine(record, name, index + 1);
-    await openMachine(record, name, index + 1, cgroups).powerOn();
+    if (!later.includes(name)) await powerOn(name);
   }
-  // The remaining steps only call the machines and create nothing on the host, so an abort need not wait for them.
-  await unlessAborted(withVmConsole(record, bootstrapped(record, reached)), signal);
+  await calling(bootstrapEtcd(record));
+  reached('bootstrapped');
+  for (const name of later) {
+    await calling(untilVoters(record, names.indexOf(name)));
+    await powerOn(name);
+  }
+  await calling(untilUp(record, reached));
   return milestones;
 }
 
-async function bootstrapped(record: ClusterRecord, reached: (what: string) => void): Promise<void> {
+async function bootstrapEtcd(record: ClusterRecord): Promise<void> {
   await waitFor(
     'the Talos API to accept the bootstrap of etcd',
     300_000,
     async () => succeeded('talosctl bootstrap', await runTalosctl(record, ['bootstrap'])) !== undefined,
   );
-  reached('bootstrapped');
-  await waitFor(`${record.controlPlanes} voting members of etcd`, 600_000, () => hasAllMembers(record), pollMs(record));
+}
+
+async function untilUp(record: ClusterRecord, reached: (what: string) => void): Promise<void> {
+  await untilVoters(record, record.controlPlanes);
   reached('etcd complete');
   await waitFor(
     'a kubeconfig',
@@ -97,9 +110,12 @@ export async function startCluster(record: ClusterRecord, machines: readonly Rig
   await withVmConsole(record, clusterHealthy(record));
 }
 
-async function hasAllMembers(record: ClusterRecord): Promise<boolean> {
-  const members = succeeded('talosctl etcd members', await runTalosctl(record, ['etcd', 'members']));
-  return members.split('\n').filter((line) => /:2379.*false/.test(line)).length === record.controlPlanes;
+async function untilVoters(record: ClusterRecord, count: number): Promise<void> {
+  const hasThem = async (): Promise<boolean> => {
+    const members = succeeded('talosctl etcd members', await runTalosctl(record, ['etcd', 'members']));
+    return members.split('\n').filter((line) => /:2379.*false/.test(line)).length === count;
+  };
+  await waitFor(`${count} voting members of etcd`, 600_000, hasThem, pollMs(record));
 }
 
 async function apiLive(record: ClusterRecord): Promise<void> {
