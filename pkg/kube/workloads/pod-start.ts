@@ -1,6 +1,6 @@
 import type { PodObject } from '../objects.ts';
 import { parseTime } from '../times.ts';
-import { findsNoNode, troubleOf } from './pod-trouble.ts';
+import { findsNoNode, readySince, troubleOf } from './pod-trouble.ts';
 import { isFinished } from './pods.ts';
 
 /** A pod that is still not ready this long after its creation no longer counts as starting. */
@@ -27,9 +27,9 @@ export function stateOf(pod: PodObject, now: number, since?: number): PodState {
 }
 
 /** How long a pod took to become ready. Any later lapse overwrites that time, and leaves only its probes to go by. */
-export function startMsOf({ metadata, spec, status }: PodObject): number {
-  const ready = status?.conditions?.find((each) => each.type === 'Ready' && each.status === 'True');
-  const readyAt = parseTime(ready?.lastTransitionTime) ?? Infinity;
+export function startMsOf(pod: PodObject): number {
+  const { metadata, spec, status } = pod;
+  const readyAt = readySince(pod) ?? Infinity;
   const begun = [
     metadata.creationTimestamp,
     ...(status?.containerStatuses ?? []).map((each) => each.state?.running?.startedAt),
