@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { toNodeView } from '../../../pkg/kube/nodes/nodes.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
@@ -88,6 +88,7 @@ async function lookAt(
         digest: 'd',
         apiServerPort: 7443,
         virtualIps: [],
+        etcdCas: [],
         standing: Object.fromEntries(CA_TARGETS.map((each) => [each, { stage: 'Before' }])),
       }),
     },
@@ -106,6 +107,23 @@ describe('observing a control plane', () => {
     const { seen } = await lookAt('answers', { etcd: { status, members: async () => [], alarms: async () => [] } });
 
     expect(seen.talos.value.etcd.value).toMatchObject({ leaderId: undefined, alarms: ['memberID:1 alarm:NOSPACE'] });
+  });
+
+  it.each([
+    ['v1.15.0', 'Stopping', 0],
+    ['v1.15.0', 'Running', 1],
+    ['v1.14.1', 'Running', 1],
+  ])('asks etcd at most once, and not while Talos restarts it (%s, %s)', async (tag, state, calls) => {
+    const status = vi.fn(async () => ({ errors: [] }));
+
+    const { seen } = await lookAt('answers', {
+      version: async () => ({ tag }),
+      services: async () => [{ id: 'etcd', state, events: [] }],
+      etcd: { status, members: async () => [], alarms: async () => [] },
+    });
+
+    expect(status).toHaveBeenCalledTimes(calls);
+    expect(seen.talos.value.etcd.known).toBe(calls === 1);
   });
 
   it("measures the age of the node's Lease before calling the Talos API, which may be slow", async () => {

@@ -111,14 +111,17 @@ async function readTalos(
   { machine, state, configs, replaced }: MachineInput,
 ): Promise<TalosReading> {
   const isPlane = machine.role === 'controlplane';
-  const [version, bootId, active, file, services, pki, plane] = await Promise.all([
-    client.version(),
+  const release = client.version();
+  const restartsEtcd = release.then(({ tag }) => isPlane && talosHas(tag, 'etcdRestartsItself'));
+  const [version, readsEtcdLast, bootId, active, file, services, pki, plane] = await Promise.all([
+    release,
+    restartsEtcd,
     client.bootId(),
     client.configuration('active'),
     readConfigFile(client),
     client.services(),
     readPki(client, state, isPlane),
-    isPlane ? readPlane(client) : undefined,
+    isPlane ? readPlane(client, restartsEtcd) : undefined,
   ]);
   const text = active.config.expose();
   const apidStartedAt = serviceOf(services, 'apid').startedAt;
@@ -150,7 +153,7 @@ async function readTalos(
     bootedAt: serviceOf(services, 'machined').startedAt,
     kubelet: serviceOf(services, 'kubelet'),
     ...(plane === undefined ? {} : { etcdService: serviceOf(services, 'etcd'), ...plane }),
-    ...(isPlane && talosHas(version.tag, 'etcdRestartsItself') && (await readAfterEtcdRestart(client, read.etcdCas))),
+    ...(readsEtcdLast && (await readAfterEtcdRestart(client, read.etcdCas))),
   };
 }
 
@@ -173,20 +176,33 @@ export function isHostOf(
 
 /**
  * Reads whether an etcd restart is due, and only then etcd's health. In the other order, the health could be that of
- * the process from before the restart.
+ * the process from before the restart. An etcd that is not running is not asked: Talos would hold the call until the
+ * restart is over, and the kubelet could not be restarted meanwhile.
  */
 async function readAfterEtcdRestart(
   client: TalosMachine,
   configured: readonly Fingerprint[],
 ): Promise<Pick<TalosReading, 'etcdRestart' | 'etcdService' | 'etcd'>> {
   const etcdRestart = await readEtcdRestart(client, configured);
-  const [services, etcd] = await Promise.all([client.services(), readingOf(() => readEtcd(client))]);
-  return { etcdRestart, etcdService: serviceOf(services, 'etcd'), etcd };
+  const etcdService = serviceOf(await client.services(), 'etcd');
+  return {
+    etcdRestart,
+    etcdService,
+    etcd: etcdService.running ? await readingOf(() => readEtcd(client)) : ETCD_STOPPED,
+  };
 }
 
-async function readPlane(client: TalosMachine): Promise<Pick<TalosReading, 'etcd' | 'apiServers' | 'apiServerPods'>> {
-  const [etcd, containers] = await Promise.all([readingOf(() => readEtcd(client)), readApiServerContainers(client)]);
-  return { etcd, ...containers };
+const ETCD_STOPPED = { known: false, why: 'unreachable', message: 'its etcd service is not running' } as const;
+
+async function readPlane(
+  client: TalosMachine,
+  readsEtcdLast: Promise<boolean>,
+): Promise<Pick<TalosReading, 'etcd' | 'apiServers' | 'apiServerPods'>> {
+  const [etcd, containers] = await Promise.all([
+    readsEtcdLast.then((isLast) => (isLast ? undefined : readingOf(() => readEtcd(client)))),
+    readApiServerContainers(client),
+  ]);
+  return { ...(etcd && { etcd }), ...containers };
 }
 
 async function readEtcd(client: TalosMachine): Promise<EtcdReading> {
