@@ -40,6 +40,8 @@ export interface RotationRequest extends Pick<IchorOptions, 'network' | 'env'> {
   readonly args: readonly string[];
   /** The timeout for one attempt of a test client, in milliseconds. Defaults to that of the traffic generator. */
   readonly attemptMs?: number;
+  /** The pause between a test client's requests. Defaults to that of the traffic generator. */
+  readonly everyMs?: number;
   /** The path of the `ichor` program to run. The default is built from the current sources. */
   readonly program?: string;
   /** Runs after `ichor` ended with success, with the traffic still going on. */
@@ -59,6 +61,7 @@ export async function observeRotation(request: RotationRequest): Promise<Observe
   await using traffic = startTraffic({
     servers: cluster.apiServers,
     credentials: credentialsIn(kubeconfig),
+    everyMs: request.everyMs,
     ...(request.attemptMs !== undefined && { timeoutMs: request.attemptMs }),
   });
   const started = performance.now();

@@ -34,6 +34,8 @@ interface Row {
   readonly edit?: SourceEdit;
   /** Whether to send 50 requests a second through the Service, and apply `docs/examples/graceful-api-server.yaml`. */
   readonly isBusy?: boolean;
+  /** The pause between a client's requests, for the clients in pods and outside. By default they fill two cores. */
+  readonly everyMs?: number;
   /** Fills the cluster, with this multiple of the usual Secrets. */
   readonly fill?: number;
   /** The link between Ichor and the cluster. The clients stay next door. */
@@ -43,6 +45,9 @@ interface Row {
 }
 
 const LEAK = ['--all', '--compromised'];
+
+/** A comparison of times needs spare processor time, or it measures how much of that each tool gets. */
+const COMPARED = { everyMs: 500 };
 
 const REBOOT_WITHOUT_STOP: SourceEdit = {
   file: 'internal/rotation/stop-first.ts',
@@ -57,10 +62,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'leak-busy': { args: LEAK, isBusy: true },
   far: { args: LEAK, fill: 1, link: { roundTripMs: 80, megabits: 50 } },
   large: { args: ['--only', 'etcd-encryption'], fill: 10, isSingle: true },
-  'two-cas': { command: 'rotate-ca', args: [] },
-  etcd: { args: ['--only', 'etcd'] },
-  talosctl: {},
-  'talosctl-etcd': { talosctl: ['--etcd', '--talos=false', '--kubernetes=false'] },
+  'two-cas': { ...COMPARED, command: 'rotate-ca', args: [] },
+  etcd: { ...COMPARED, args: ['--only', 'etcd'] },
+  talosctl: COMPARED,
+  'talosctl-etcd': { ...COMPARED, talosctl: ['--etcd', '--talos=false', '--kubernetes=false'] },
 };
 
 /** The benchmark cases that run by default. The comparison with talosctl is noisy, so it runs three times. */
@@ -89,8 +94,9 @@ export function measureRows(names: readonly string[], contract?: Contract): Prom
       ? { controlPlanes: 1, workers: 0 }
       : { controlPlanes: 3, workers: 1, virtualIp: row.args === LEAK };
     const cluster = await keep(talosCluster({ ...shape, name: 'bench31', contract, patches, signal }));
+    const { everyMs = 250 } = row;
     if (!row.isSingle)
-      await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250, readsOnce: 250 });
+      await deployRouteClients(cluster, { service: row.isBusy ? 20 : everyMs, kubePrism: everyMs, readsOnce: everyMs });
     await createSecrets(cluster, 50);
     if (row.fill !== undefined) await fillCluster(cluster.kubeconfigFile, row.fill);
     const results: object[] = [];
@@ -110,8 +116,7 @@ async function measure(cluster: TalosCluster, row: Row, program: string, signal:
   const leaked = readFileSync(cluster.secretsFile, 'utf8');
   const boots = (): number => cluster.machines.reduce((sum, machine) => sum + machine.boots(), 0);
   const bootsBefore = boots();
-  const work = () =>
-    row.args ? rotate(cluster, row, program, workstation) : rotateWithTalosctl(cluster, signal, row.talosctl);
+  const work = () => (row.args ? rotate(cluster, row, program, workstation) : rotateWithTalosctl(cluster, signal, row));
   const { result, clients: pods } = row.isSingle
     ? { result: await work(), clients: undefined }
     : await countClients(cluster, ROUTE_PORTS, work);
@@ -125,7 +130,7 @@ async function measure(cluster: TalosCluster, row: Row, program: string, signal:
 
 async function rotate(
   cluster: TalosCluster,
-  { command = 'rotate', args = [] }: Row,
+  { command = 'rotate', args = [], everyMs }: Row,
   program: string,
   workstation: Workstation | undefined,
 ): Promise<RotationFigures> {
@@ -144,6 +149,7 @@ async function rotate(
       directory: directory.path,
       command,
       args,
+      everyMs,
       program,
       afterwards,
       onOutput,

@@ -25,17 +25,19 @@ const FOLLOW_EVERY_MS = 500;
 export async function rotateWithTalosctl(
   cluster: TalosCluster,
   signal: AbortSignal,
-  targets: readonly string[] = ['--talos', '--kubernetes'],
+  { talosctl: targets = ['--talos', '--kubernetes'], everyMs }: { talosctl?: readonly string[]; everyMs?: number } = {},
 ): Promise<RotationFigures> {
   const work = await mkdtemp(join(tmpdir(), 'ichor-bench-'));
   using _gone = atExit(() => rmSync(work, { recursive: true, force: true }));
   const talosconfig = join(work, 'talosconfig');
   const credentials = credentialsIn(cluster.kubeconfigFile);
   try {
-    await using traffic = startTraffic({ servers: cluster.apiServers, credentials });
+    await using traffic = startTraffic({ servers: cluster.apiServers, credentials, everyMs });
     const begin = performance.now();
     const rotation = runRotateCa(cluster, [...targets, '--output', talosconfig], signal);
-    const following = followKubeconfig(cluster, talosconfig, { traffic, credentials, until: rotation });
+    const following =
+      targets.includes('--kubernetes') &&
+      followKubeconfig(cluster, talosconfig, { traffic, credentials, until: rotation });
     const code = await rotation;
     const wallMs = performance.now() - begin;
     await following;
